@@ -1,16 +1,17 @@
-/** The chain's links and state, including those of part II. */
-export { type BatchLink, isBatch } from '../beyond/store/links.ts';
+/** The links of the chain, and the state that results from applying them. */
 export {
-  formatRoster,
-  isMembersLink,
-  type Member,
-  type Membership,
-  type MembersLink,
-  type Role,
-  type Roster,
-} from '../beyond/store/members-link.ts';
-export type { Link as SingleLink } from '../chain.ts';
-export * from '../chain.ts';
-export { digestOf } from '../digest.ts';
-export type { Link } from './legacy/entry-points/chain.ts';
-export * from './legacy/entry-points/chain.ts';
+  askerOf,
+  type ChainState,
+  type ClientLink,
+  isLease,
+  isUpdate,
+  type LeaseLink,
+  type Link,
+  type LinkId,
+  type ReadLink,
+  type RememberedRequest,
+  type RequestId,
+  type RequestStatus,
+  type UpdateLink,
+  type UpdateWithRequestId,
+} from '../chain.ts';

@@ -3,9 +3,6 @@ import type { Queue } from '../contracts.ts';
 import type { Constructor } from '../replicated-value.ts';
 import type { Layer, MembersOf } from './layer.ts';
 
-export * from '../client/answers.ts';
-export * from './legacy/entry-points/client-answers.ts';
-
 /** The layer that answers clients' writes and reads. */
 export const ClientAnswers: Layer<Queue, ClientAnswersMembers> = layer.ClientAnswers;
 export type ClientAnswers = layer.ClientAnswers;

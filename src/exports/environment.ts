@@ -1,1 +1,10 @@
-export * from '../environment.ts';
+/** The interfaces through which a replica reaches a network, a disk and a clock. */
+export type {
+  ClientAddress,
+  Clock,
+  Environment,
+  Messenger,
+  Storage,
+  Timer,
+} from '../environment.ts';
+export type { ReplicaEvent } from '../replica-events.ts';

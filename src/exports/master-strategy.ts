@@ -3,10 +3,6 @@ import * as layer from '../master-strategy.ts';
 import type { Constructor } from '../replicated-value.ts';
 import type { Layer, MembersOf } from './layer.ts';
 
-export * from '../master-strategy.ts';
-export { SuspendAwareClock } from '../time/suspend-aware-clock.ts';
-export * from './legacy/entry-points/master-strategy.ts';
-
 /** The layer that elects a master, which alone proposes. */
 export const MasterLeases: Layer<Queue & Resolution, MasterLeasesMembers> = layer.MasterLeases;
 export type MasterLeases = layer.MasterLeases;

@@ -3,9 +3,6 @@ import type { Constructor } from '../replicated-value.ts';
 import * as layer from '../trouble/rejoin-strategy.ts';
 import type { Layer, MembersOf } from './layer.ts';
 
-export * from '../trouble/rejoin-strategy.ts';
-export * from './legacy/entry-points/rejoin-strategy.ts';
-
 /** The layer that lets a server that has lost its disk vote again, when that is safe. */
 export const Rejoin: Layer<Queue, RejoinMembers> = layer.Rejoin;
 export type Rejoin = layer.Rejoin;

@@ -1,5 +1,6 @@
-/** The replica classes that programs run or extend. */
-export * from '../beyond/leaderless/replicas.ts';
-export * from '../beyond/store/replicas.ts';
-export * from '../learn/simulation/replicas.ts';
-export * from './legacy/entry-points/replicas.ts';
+/** The stacks of `server.ts`. */
+import '../learn/simulation/before-server.ts';
+
+export { HeartbeatReplica, MasterReplica, PlainReplica } from '#server';
+
+import '../learn/simulation/after-server.ts';

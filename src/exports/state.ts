@@ -1,3 +1,2 @@
-export { FatalStateError } from '../checks/cluster-check.ts';
-export * from '../state.ts';
-export * from './legacy/entry-points/state.ts';
+/** The state that a replica saves. */
+export { type ServerState, stateAfterDiskLoss } from '../state.ts';

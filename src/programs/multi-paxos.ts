@@ -16,7 +16,6 @@ import { printFatalError, UsageError } from '../shell/runtime/failure.ts';
 import { canEcho, readPackageVersion, shellQuote } from '../shell/runtime/invocation.ts';
 import { canRunCompiled, compiledPath } from './common/compiled.ts';
 
-/** The package root: two levels up from this file, and also from its compiled copy. */
 const PROJECT_ROOT = join(import.meta.dirname, '..', '..');
 
 /** Maps each program name to its source file, from the scripts in `package.json`. */

@@ -1,6 +1,8 @@
 /** The command line of `server.ts`: reads the flags, and runs a server. */
+
+import type { ReplicaClass } from './base-server.ts';
 import { isPlain, type PlainOptions, readPlainOptions } from './plain-options.ts';
-import { PlainServer, type ReplicaClass } from './plain-server.ts';
+import { PlainServer } from './plain-server.ts';
 import { runProgram } from './program.ts';
 import { withStackIfUnexpected } from './runtime/failure.ts';
 

@@ -11,8 +11,6 @@ import {
   type StyledText,
 } from '../wire/text-providers.ts';
 
-export { formatId } from '../wire/text-providers.ts';
-
 /** The content of one line. */
 export interface LineContent {
   /** The message type or event name that the line shows. */
@@ -101,11 +99,8 @@ export function toLineText(text: LineText | string): LineText {
 }
 
 /** Describes the value of a server with these layers. The caller may add text before it. */
-export function currentValueText(
-  value: string | null,
-  layers: readonly string[] | number = [], // `values.map(currentValueText)` passes an index
-): LineText {
+export function currentValueText(value: string | null, layers: readonly string[] = []): LineText {
   if (value === null) return { after: 'there is no value yet' };
-  const name = typeof layers === 'number' ? null : registered.valueName(layers);
+  const name = registered.valueName(layers);
   return { value, after: ` is ${name ?? 'the value'}` };
 }

@@ -101,13 +101,6 @@ export function queryTextProviders<Result>(
   return null;
 }
 
-/** A server's layers. An old program may call `messages.map(messageContent)`, and pass an index. */
-export type LayersOrIndex = readonly string[] | number;
-
-export function toLayers(layersOrIndex: LayersOrIndex): readonly string[] {
-  return typeof layersOrIndex === 'number' ? [] : layersOrIndex;
-}
-
 /** Looks up what the extensions have registered. A null result means that none has an entry. */
 export const registered = {
   label: (type: Message['type']) => queryTextProviders(({ verbs }) => verbs[type]),
@@ -120,17 +113,17 @@ export const registered = {
   startText: (layers: readonly string[]) => queryTextProviders(({ ofStart }) => ofStart?.(layers)),
   valueName: (layers: readonly string[]) =>
     queryTextProviders(({ valueName }) => valueName?.(layers)),
-  messageText: (message: Message, layers: LayersOrIndex = []) =>
-    queryTextProviders(({ ofMessage }) => ofMessage?.(message, toLayers(layers))),
+  messageText: (message: Message, layers: readonly string[] = []) =>
+    queryTextProviders(({ ofMessage }) => ofMessage?.(message, layers)),
   sentText: (message: PeerMessage) => queryTextProviders(({ whenSent }) => whenSent(message)),
-  replyText: (message: Reply, layers: LayersOrIndex = []) =>
-    queryTextProviders(({ ofReply }) => ofReply?.(message, toLayers(layers))),
+  replyText: (message: Reply, layers: readonly string[] = []) =>
+    queryTextProviders(({ ofReply }) => ofReply?.(message, layers)),
   outcomeText: (type: Message['type'], answer: PeerMessage) =>
     queryTextProviders(({ whenAnswered }) => whenAnswered?.(type, answer)),
   hasNoInstance: (message: Message, layers: readonly string[]) =>
     TEXT_PROVIDERS.some(({ hasNoInstance }) => hasNoInstance?.(message, layers)),
-  eventText: (event: TraceEvent, layers: LayersOrIndex = []) =>
-    queryTextProviders(({ ofEvent }) => ofEvent(event, toLayers(layers))),
+  eventText: (event: TraceEvent, layers: readonly string[] = []) =>
+    queryTextProviders(({ ofEvent }) => ofEvent(event, layers)),
   linkText: (link: Link, format: (link: Link) => string) =>
     queryTextProviders(({ ofLink }) => ofLink(link, format)),
 };

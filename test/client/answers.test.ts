@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { type ChainState, EMPTY_CHAIN } from '../../src/chain.ts';
-import { REQUEST_EXPIRY_MS } from '../../src/client/answers.ts';
+import { REQUEST_EXPIRY_MS } from '../../src/client/requests.ts';
 import { MAX_RETRY_DELAY_MS } from '../../src/client/session.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';

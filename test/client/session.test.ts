@@ -287,7 +287,7 @@ suite('After a refusal, ClientSession', () => {
     }
   });
 
-  test('takes the refusal of a transfer as provisional, even if an old server omits that', () => {
+  test('takes the refusal of a transfer as provisional, even if the server omits that', () => {
     const client = new Harness().ask({ type: 'transfer', to: 'B' });
     const refusal = { ...refused(null), requestId: client.latestId, isFinal: true };
     client.session.receive('A', refusal);

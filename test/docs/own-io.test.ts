@@ -17,14 +17,13 @@ test('the example of three replicas prints the output on its page, and exits', a
   assert.equal(stdout.trimEnd(), output?.text);
 });
 
-longTest('each module on the page exports the names listed for it', async (t) => {
+longTest('each module on the page exports exactly the values listed for it', async (t) => {
   t.after(register());
   const [, table = ''] = /^\[#modules\]$.*?^\|===$(.*?)^\|===$/ms.exec(readBookFile(PAGE)) ?? [];
   const rows = [...table.matchAll(/^\| `([a-z-]+)` \|([^|]*)\|/gm)];
   assert.notEqual(rows.length, 0, 'the page has no table of modules');
   for (const [, moduleName, names = ''] of rows) {
     const exported = await import(projectUrl(`src/exports/${moduleName}.ts`).href);
-    const missing = (names.match(/\w+/g) ?? []).filter((name) => !(name in exported));
-    assert.deepEqual(missing, [], `${moduleName} does not export these names`);
+    assert.deepEqual(Object.keys(exported).sort(), (names.match(/\w+/g) ?? []).sort(), moduleName);
   }
 });

@@ -11,7 +11,6 @@ import { validateTraceEvent } from '../../src/beyond/trace/events.ts';
 import { GOALS } from '../../src/learn/playground/goals.ts';
 import { ALL_BUGS } from '../../src/learn/simulation/broken/all.ts';
 import { listFiles } from '../../src/programs/common/list-files.ts';
-import { MOVED_CHAPTERS } from '../../src/programs/common/moved-chapters.ts';
 import {
   CHAPTERS,
   CODE_SPANS,
@@ -97,30 +96,12 @@ for (const [host, options] of quickSample(Object.entries(HOSTS), 2)) {
         linked.add(file);
       }
     }
-    for (const target of releasedLinkTargets()) {
-      const [file = '', id] = target.split('#');
-      if (!exists(file, id))
-        deadLinks.push(
-          `an old URL leads to ${target}: correct src/programs/common/moved-chapters.ts`,
-        );
-    }
     assert.deepEqual(deadLinks, []);
     assert.deepEqual(
       CHAPTERS.filter((chapter) => !linked.has(chapter)),
       [],
       'no page links to these chapters',
     );
-  });
-}
-
-/** Returns where the links to the pages and sections of earlier releases lead today. */
-function releasedLinkTargets(): string[] {
-  // Each line names a page of the last release, and then its anchors.
-  const released = readBookFile('test/docs/released-anchors.txt').trimEnd().split('\n');
-  return [...released, ...Object.keys(MOVED_CHAPTERS)].flatMap((line) => {
-    const [path = '', ...oldAnchors] = line.split(' ');
-    const { page, anchors } = MOVED_CHAPTERS[path] ?? { page: path, anchors: {} };
-    return [page, ...oldAnchors.map((anchor) => anchors[anchor] ?? `${page}#${anchor}`)];
   });
 }
 
@@ -145,9 +126,7 @@ test('every file path and identifier that the book mentions exists', () => {
     'the book mentions files that do not exist',
   );
 
-  const code = [...SOURCES, 'tsconfig.json', 'tsconfig.build.json', 'package.json'].map(
-    readBookFile,
-  );
+  const code = [...SOURCES, 'tsconfig.json', 'package.json'].map(readBookFile);
   const sourceWords = new Set(code.join('\n').toLowerCase().match(/#?\w+/g));
   const names = CODE_SPANS.filter((quote) => /^#?(?:[a-z]+[A-Z]\w*|[A-Z]+[a-z]\w*)$/.test(quote));
   assert.deepEqual(

@@ -1,6 +1,6 @@
 /**
  * Prints runs as the playground's Play and Share make them. `record-release.ts` stores them for
- * `test/compat/shared-runs.test.ts`.
+ * `test/stored-data/shared-runs.test.ts`.
  */
 import { Autopilot } from '../../src/learn/playground/autopilot.ts';
 import { formatScript } from '../../src/learn/playground/script.ts';

@@ -17,12 +17,10 @@ import {
   type Exit,
   type Program,
   prepareCluster,
-  run,
   client as runClient,
   type Server,
   startCluster,
   startProgram,
-  TEST_TIMEOUT_MS,
   temporaryDirectory,
 } from '../support/processes.ts';
 
@@ -61,29 +59,6 @@ test('A client that talks to a cluster with a master', async (t) => {
     const newMasterRow = new RegExp(masterRow.source.replace(master.uid, other));
     assertPrints(await client(master.uid, '--status'), newMasterRow);
   });
-});
-
-suite('A client from an earlier release', () => {
-  for (const [release, name] of [
-    ['627b37e', 'the preview release'],
-    ['b0a1f58', 'version 1.0'],
-  ]) {
-    test(`writes, reads, gets a status and reports refusals (${name})`, async (t) => {
-      const file = `test/earlier/${release}/client.mjs`;
-      const cluster = await startCluster(t, { uids: ['A'] });
-      const client = (...args: string[]) => run(file, ...args, '--cluster', cluster.clusterFile);
-      assertPrints(await client('A', 'hello', '--wait'), /^chosen in instance 1, answered by A\n$/);
-      assertPrints(await client('A', '--read'), /^"hello" is the value, answered by A\n$/);
-      const status = await client('A', '--status', '--timeout', `${TEST_TIMEOUT_MS}`);
-      assertPrints(status, /^server A\n(.*\n)* +value +"hello"\n/);
-
-      const minority = await prepareCluster(t, { master: true });
-      await minority.server('B').start();
-      const flags = ['--cluster', minority.clusterFile, '--timeout', '3000'];
-      const refused = await run(file, 'B', 'x', '--wait', ...flags);
-      assertFails(refused, 1, /\(B says: I know of no master\)\n$/);
-    });
-  }
 });
 
 suite('A client that times out', () => {
@@ -266,7 +241,7 @@ async function fakeServers(t: TestContext, answers: ReplyBuilders) {
   for (const [uid, socket] of [['A', a] as const, ['B', b] as const]) {
     socket.on('message', async (bytes, { port }) => {
       const decoded = decodeDatagram(bytes, ['A', 'B']);
-      // Skips the client's announcement that it supports fragments, as older servers do.
+      // Skips the client's announcement that it supports fragments, as a reader's server does.
       if (!('message' in decoded)) return;
       const message = decoded.message as ClientMessage;
       received.push([uid, message]);

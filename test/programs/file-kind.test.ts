@@ -9,15 +9,15 @@ import { run } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
 import { writeFiles } from '../support/trace-files.ts';
 
-const TRACE = join(PROJECT, 'test/earlier/f6c76268/A.ndjson');
-const HISTORY = join(PROJECT, 'test/earlier/b0a1f58/history.ndjson');
+const TRACE = join(PROJECT, 'test/stored-data/1.22/A.ndjson');
+const HISTORY = join(PROJECT, 'test/stored-data/1.0/history.ndjson');
 const FILES = [
   ['trace', TRACE],
   ['history', HISTORY],
-  ['history', join(PROJECT, 'test/earlier/b0a1f58/store-history.ndjson')],
-  ['journal', join(PROJECT, 'test/earlier/f6c76268/store/A.journal')],
-  ['state file', join(PROJECT, 'test/earlier/f6c76268/plain/A.json')],
-  ['state file', join(PROJECT, 'test/earlier/627b37e/plain/A.json')],
+  ['history', join(PROJECT, 'test/stored-data/1.0/store-history.ndjson')],
+  ['journal', join(PROJECT, 'test/stored-data/1.22/store/A.journal')],
+  ['state file', join(PROJECT, 'test/stored-data/1.22/plain/A.json')],
+  ['state file', join(PROJECT, 'test/stored-data/preview/plain/A.json')],
   ['story', join(PROJECT, 'test/stories/02-duel.txt')],
   ['story', join(PROJECT, 'test/stories/textbook/3-a-gap.txt')],
 ] as const;

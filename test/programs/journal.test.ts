@@ -84,7 +84,7 @@ suite('npm run journal', () => {
   test('describes the instances of a leaderless server, which has no single open one', async () => {
     const { stdout } = await run(
       PRINTER,
-      join(PROJECT, 'test/earlier/c3762df5/leaderless/A.journal'),
+      join(PROJECT, 'test/stored-data/1.22/leaderless/A.journal'),
     );
     assert.match(stdout, /pre-accepted #16: "add n 4" after #4\n.*learned #16: /);
     assert.match(stdout, /\n {2}instances 6 chosen, 0 open\n$/);
@@ -101,7 +101,7 @@ suite('npm run journal', () => {
   test('does not call a JSON state file corrupt', async () => {
     const { code, stderr } = await run(
       PRINTER,
-      join(PROJECT, 'test/earlier/f4f8c9cb/plain/A.json'),
+      join(PROJECT, 'test/stored-data/1.22/plain/A.json'),
     );
     assert.equal(code, 1);
     assert.match(stderr, /is a state file, not a journal/);
@@ -114,7 +114,7 @@ suite('npm run journal', () => {
 
   test('prints the journal of a server whose members have changed', async (t) => {
     const stored = readStateOnDisk(
-      join(PROJECT, 'test/earlier/1a6cdceb/store'),
+      join(PROJECT, 'test/stored-data/1.22/store'),
       'A',
     ) as ServerState;
     const file = new JournalFile(temporaryDirectory(t), 'A');

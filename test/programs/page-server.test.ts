@@ -10,7 +10,7 @@ import { Command } from 'commander';
 import { freePorts } from '../../src/programs/common/free-port.ts';
 import {
   addOpenOption,
-  browserCommand,
+  browserCommands,
   type Desktop,
   openBrowser,
 } from '../../src/programs/common/open-browser.ts';
@@ -76,7 +76,7 @@ suite('openBrowser', () => {
   const commandWith = (...args: string[]) =>
     addOpenOption(new Command()).parse(args, { from: 'user' });
   const commandOn = (desktop: Partial<Desktop>) =>
-    browserCommand(URL_WITH_SHELL_SYNTAX, { ...LINUX, ...desktop });
+    browserCommands(URL_WITH_SHELL_SYNTAX, { ...LINUX, ...desktop })[0] ?? null;
 
   test('gives the URL to the first browser that exists', { skip }, async (t: TestContext) => {
     const { server, url } = await serve(t, 0);
@@ -125,7 +125,7 @@ suite('openBrowser', () => {
     assert.equal(commandOn({ isTerminal: false }), null);
     assert.equal(commandOn({ env: {} }), null);
     assert.equal(commandOn({ env: { DISPLAY: ':0', BROWSER: 'none' } }), null);
-    assert.equal(browserCommand('--help', LINUX), null);
+    assert.deepEqual(browserCommands('--help', LINUX), []);
   });
 });
 

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { violationOf } from '../../src/learn/simulation/checks.ts';
-import { generateSchedule, isPermanentFault } from '../../src/learn/simulation/schedule.ts';
+import { isPermanentFault } from '../../src/learn/simulation/schedule/actions.ts';
+import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { describeViolation, formatSchedule } from '../../src/programs/simulate/violation-report.ts';
 
 test('formatSchedule names a faulty clock', () => {

@@ -16,7 +16,7 @@ test('"Go to Implementation" on a hook lists every layer that overrides it', asy
       const names = listFiles(join(PROJECT, root), '.ts', { recursive: true });
       return names.map((name) => posix.join(root, name));
     })
-    .filter((path) => !/\/(?:broken|legacy)\//.test(path))
+    .filter((path) => !path.includes('/broken/'))
     .filter((path) => readSourceFile(path).includes('<TBase extends Constructor<'));
   const lines = readSourceFile(BASE_CLASS).split('\n');
   for (const hook of ['pursue', 'nextLink', 'lead', 'advanced', 'receive']) {

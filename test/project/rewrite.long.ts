@@ -17,7 +17,7 @@ const REWRITE = 'test/lab/rewrite/rewrite.ts';
 function editCopy(t: TestContext, file: string, pattern: RegExp, replacement: string) {
   const root = temporaryDirectory(t);
   copySources(root);
-  copyTree(join(PROJECT, 'test/earlier/cb40333c/plain'), join(root, 'state')); // as after chapter 1
+  copyTree(join(PROJECT, 'test/stored-data/1.22/plain'), join(root, 'state')); // as after chapter 1
   symlinkSync(join(PROJECT, 'node_modules'), join(root, 'node_modules'), 'junction');
   writeFileSync(join(root, file), editSource(file, [pattern, replacement]));
   const listVersions = () =>
@@ -55,7 +55,7 @@ test('after a timer is changed, the report names the remedy, and one rewrite is 
       kind,
     );
   }
-  assert.ok(!written.some((path) => path.startsWith('test/earlier/')));
+  assert.ok(!written.some((path) => path.startsWith('test/stored-data/')));
   const again = node(REWRITE);
   assert.deepEqual([again.status, again.written], [0, []]);
 });

@@ -1,9 +1,9 @@
 /** Tests the other stacks that need a layer which is added to `server.ts`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import * as defaults from '../../src/beyond/default-replicas.ts';
 import { replicaFor } from '../../src/beyond/shell/replica-for.ts';
 import { selectReplicaClass } from '../../src/beyond/store/replicas.ts';
-import * as defaults from '../../src/exports/legacy/simulation/default-replicas.ts';
 import * as server from '../../src/learn/simulation/replicas.ts';
 
 /** Each class of `server.ts`, its copy, and the flags that select it. */
@@ -33,7 +33,7 @@ test('the default replica classes have the layers of server.ts', () => {
     const [expected, actual] = [classesOf(Replica), classesOf(Default)];
     assert.ok(
       `${actual}` === `${expected}`,
-      'give server.ts and src/exports/legacy/simulation/default-replicas.ts the same layers:\n' +
+      'give server.ts and src/beyond/default-replicas.ts the same layers:\n' +
         `server.ts has ${expected.join(' ')}\nthe copy has  ${actual.join(' ')}`,
     );
   }

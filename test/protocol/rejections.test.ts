@@ -43,12 +43,11 @@ const REASONS: readonly (readonly [sent: string | object, reason: string])[] = [
       'propose, prepare, promise, nack, accept, accepted, sync_request, catchup',
   ],
   [{ ...PREPARE, seq: '1' }, 'invalid seq: expected an integer from 0 to 2^49, got "1"'],
+  [{ ...PREPARE, cluster: undefined }, 'cluster is missing: expected "A B C"'],
   [
-    { ...PREPARE, cluster: undefined },
-    'cluster is missing: expected "A B C"; ' +
-      'if the sender is an older version, stop all servers, then upgrade all',
+    { ...PREPARE, proposalId: { number: 2, uid: 'C', from: 'C' } },
+    'unknown field "from" in proposalId: expected only number, uid',
   ],
-  [{ ...PREPARE, from: 'C' }, 'unknown field "from": expected only instanceNumber, proposalId'],
   [
     { ...PREPARE, instanceNumber: 0 },
     'invalid instanceNumber: expected an integer from 1 to 2^49, got 0',

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { suite, type TestContext, test } from 'node:test';
 import { LOOPBACK } from '../../src/programs/common/free-port.ts';
-import { formatAddress, parseCluster } from '../../src/shell/config/cluster-file.ts';
+import { formatAddress, parseCluster } from '../../src/shell/config/cluster.ts';
 import {
   AddressBook,
   type Lookup,

@@ -447,7 +447,7 @@ for (const folder of ['journal', 'store', 'node', 'leaderless']) {
   test(`a journal of many saves does not conflict with its own state: ${folder}`, (t) => {
     const directory = temporaryDirectory(t);
     const path = join(directory, 'A.journal');
-    fs.copyFileSync(projectUrl(`test/earlier/cb40333c/${folder}/A.journal`), path);
+    fs.copyFileSync(projectUrl(`test/stored-data/1.22/${folder}/A.journal`), path);
     const format = journalFormat('A', fs);
     const state = readStateOnDisk(directory, 'A') as ServerState;
     fs.writeFileSync(`${path}.conflict`, format.encode(state));

@@ -8,18 +8,21 @@ import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { LOOPBACK } from '../../src/programs/common/free-port.ts';
+import { isLoopback } from '../../src/shell/config/cluster.ts';
 import {
-  createEnvelope,
   createSharedKey,
   type Envelope,
-  HmacEnvelope,
   isClientName,
-  MAX_ENVELOPE_BYTES,
-  MAX_PENDING_BODIES,
   NO_AUTHENTICATION,
   type OpenedDatagram,
+} from '../../src/shell/net/envelope.ts';
+import {
+  createEnvelope,
+  HmacEnvelope,
+  MAX_ENVELOPE_BYTES,
+  MAX_PENDING_BODIES,
 } from '../../src/shell/net/hmac-envelope.ts';
-import { isLoopback, loadSharedKey } from '../../src/shell/net/shared-key.ts';
+import { loadSharedKey } from '../../src/shell/net/shared-key.ts';
 import { shellQuote } from '../../src/shell/runtime/invocation.ts';
 import { NEEDS_FILE_MODES, NEEDS_ICMP, NEEDS_SPECIAL_FILES } from '../support/platform.ts';
 import {

@@ -13,7 +13,6 @@ import {
   sendBytes,
   startProgram,
 } from '../support/processes.ts';
-import { releaseServerPath } from '../support/rolling-upgrade.ts';
 
 const KINDS: readonly (readonly string[])[] = [
   [],
@@ -27,14 +26,10 @@ const KINDS: readonly (readonly string[])[] = [
   ['--leaderless', '--thrifty'],
 ];
 
-/** Tests whether this server has recorded all others: by id, or in its marker if it is older. */
 function hasRecordedAllPeers({ stateDirectory, uids }: Cluster, uid: Uid): boolean {
-  const paths = ['ids', 'mark'].map((extension) => join(stateDirectory, `${uid}.${extension}`));
-  const [ids = '', mark = ''] = paths.map((path) => (existsSync(path) ? readFileSync(path) : ''));
-  // An id in the marker is not enough: the server may be killed before it writes the file of ids.
-  const isRecorded = (peer: Uid) =>
-    ids.includes(`"${peer}":"`) || mark.includes(`${peer} has voted`);
-  return uids.every((peer) => peer === uid || isRecorded(peer));
+  const path = join(stateDirectory, `${uid}.ids`);
+  const ids = existsSync(path) ? readFileSync(path) : '';
+  return uids.every((peer) => peer === uid || ids.includes(`"${peer}":"`));
 }
 
 /** Runs the cluster until a value is chosen and all servers know each other, then kills it. */
@@ -75,28 +70,6 @@ for (const [index, flags] of KINDS.entries()) {
     const refusedLast = await startEmpty(t, cluster, 'A', ...key).end();
     assert.equal(refusedLast.code, 1, refusedLast.stdout);
     assert.match(refusedLast.stderr, /^error: server A.* C has recorded votes from it/);
-  });
-}
-
-const OLD = releaseServerPath('3fe5297');
-const NEW = 'server.ts';
-const MIXED = [
-  { what: 'a peer that runs an older release', before: [OLD, OLD, OLD], peer: OLD },
-  { what: 'a peer that was upgraded while it was down', before: [OLD, OLD, OLD], peer: NEW },
-  { what: 'a peer that only saw it run an older release', before: [NEW, OLD, NEW], peer: NEW },
-] as const;
-
-for (const { what, before, peer } of MIXED) {
-  test(`a server that lost its state is refused by ${what}`, async (t) => {
-    const cluster = await prepareCluster(t);
-    for (const [index, server] of cluster.servers.entries()) server.file = before[index] ?? NEW;
-    await useOnce(cluster);
-    cluster.server('A').file = peer;
-    cluster.server('B').file = NEW;
-    await cluster.server('A').start();
-    const { code, stderr } = await startEmpty(t, cluster, 'B').end();
-    assert.equal(code, 1);
-    assert.match(stderr, /A has recorded votes from it/);
   });
 }
 
@@ -147,21 +120,3 @@ test('a server says that it keeps rejecting a peer with an unknown address', asy
   await sendBytes(port, '{"type":"propose","value":"a value that keeps it sending"}');
   await cluster.server('A').program.waitForOutput(/A ignores every message from 127\.0\.0\.1:/);
 });
-
-for (const flag of ['--store', '--leaderless']) {
-  test(`servers of version 1.3 that have only read can be upgraded (${flag})`, async (t) => {
-    const cluster = await prepareCluster(t, { uids: ['A', 'B'], flags: [flag] });
-    for (const server of cluster.servers) server.file = releaseServerPath('dc47437d');
-    await cluster.start();
-    const query = { requestId: '0123456789abcdef-1-1', query: 'get a' };
-    await cluster.send('A', { type: 'quorum_query', ...query });
-    await cluster.server('A').waitForEvent('the answer', ({ event }) => event === 'reply');
-    for (const server of [...cluster.servers, ...cluster.servers]) {
-      await server.kill();
-      server.file = 'server.ts';
-      await server.start();
-    }
-    const exit = await client(cluster, 'A', 'set a 1', '--wait');
-    assert.equal(exit.code, 0, exit.stderr);
-  });
-}

@@ -1,6 +1,13 @@
 /** When a peer's files stop a server that has no state, and when they do not. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, readFileSync, unlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import type { NodeError } from '../../src/exports/index.ts';
@@ -16,13 +23,7 @@ import {
   startJoiningServer,
   temporaryDirectory,
 } from '../support/processes.ts';
-import { PROJECT } from '../support/project.ts';
-import {
-  LAST_RELEASE,
-  releaseName,
-  releasesSince,
-  releasesWith,
-} from '../support/release-names.ts';
+import { releasesWith, storedData } from '../support/stored-data.ts';
 
 function readFiles(directory: string): string[][] {
   const names = readdirSync(directory).filter((name) => !name.endsWith('.lock'));
@@ -36,8 +37,9 @@ function removeFiles(directory: string, pattern: RegExp): void {
 }
 
 /** Copies the files of a server A that has run with B and C. */
-function copyFilesOfA(directory: string, release = LAST_RELEASE): void {
-  copyTree(join(PROJECT, 'test/earlier', release, 'plain'), directory);
+function copyFilesOfA(directory: string, release = '1.22'): void {
+  copyTree(storedData(release, 'plain'), directory);
+  removeFiles(directory, /^[BC]\./);
 }
 
 /** Prepares the nodes A, B and C in one directory, and lets only A and B add 1 to the counter. */
@@ -206,10 +208,10 @@ suite('In a directory that all nodes share,', { concurrency: 4 }, () => {
 
 suite('A node without a state is refused only if it is recorded', { concurrency: 8 }, () => {
   for (const release of releasesWith('plain')) {
-    test(`in the files of ${releaseName(release)}`, async (t) => {
+    test(`in the files of release ${release}`, async (t) => {
       const { start, stateDirectory } = await prepareNodes(t, 'ABD');
       copyFilesOfA(stateDirectory, release);
-      if (releasesSince('1.3').includes(release)) {
+      if (existsSync(join(stateDirectory, 'A.ids'))) {
         await assertFails(start('B', COUNTER), 'STATE_LOST', /wrong directory/);
       }
       await start('D', COUNTER);

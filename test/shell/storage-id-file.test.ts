@@ -42,7 +42,7 @@ suite('StorageIdFile', () => {
     assert.equal(file.hasState, false);
     writeFileSync(join(directory, 'A.mark'), 'A state.\n\nD has vo\nB has voted\n\nC2 has voted\n');
     assert.equal(file.hasState, true);
-    assert.deepEqual(file.readLegacyPeers(), ['B', 'C2']);
+    assert.deepEqual(file.loadPeersWithoutId(), ['B', 'C2']);
   });
 });
 
@@ -51,7 +51,13 @@ test('StorageIdExchange throws if a late reply shows that the disk was wiped', a
   const voter = { uid: 'B', uids: ['A', 'B'], quorum: 2, isAllowedToVote: true, votesFrom: 1 };
   const check = new StorageIdCheck(voter, storage, Math.random);
   const send = t.mock.fn();
-  const exchange = new StorageIdExchange({ check, storage, send, onDisagreement: () => {} });
+  const exchange = new StorageIdExchange({
+    check,
+    storage,
+    cluster: 'A B',
+    send,
+    onDisagreement: () => {},
+  });
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const started = exchange.queryPeers(['A']);
   t.mock.timers.tick(500);
@@ -59,5 +65,8 @@ test('StorageIdExchange throws if a late reply shows that the disk was wiped', a
   send.mock.resetCalls();
   t.mock.timers.tick(1_000);
   assert.notEqual(send.mock.callCount(), 0, 'it repeats the query');
-  assert.throws(() => exchange.receiveControl('A', Uint8Array.of(5, 1)), WrongStorageError);
+  const peers = { B: '0000000b' };
+  const storageIds = { uid: 'A', id: '0000000a', hasState: true, predatesId: false, peers };
+  const report = { type: 'storage_report', storageIds };
+  assert.throws(() => exchange.receiveControl('A', report), WrongStorageError);
 });

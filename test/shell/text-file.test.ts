@@ -1,4 +1,3 @@
-/** Tests reading text files with byte order marks, UTF-16, CRLF, or a truncated last line. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +8,8 @@ import { readHistory } from '../../src/programs/common/read-history.ts';
 import { readClusterFile } from '../../src/shell/config/cluster-file.ts';
 import { describeInvisibleCharacters, loadSharedKey } from '../../src/shell/net/shared-key.ts';
 import { parseArguments } from '../../src/shell/program.ts';
-import { decodeTextFile, parseJson, readStreamLines } from '../../src/shell/runtime/text-file.ts';
+import { parseJson } from '../../src/shell/runtime/lenient-json.ts';
+import { decodeTextFile, readStreamLines } from '../../src/shell/runtime/text-file.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
 const bigEndian = (text: string) => Buffer.from(text, 'utf16le').swap16();

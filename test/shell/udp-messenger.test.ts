@@ -1,20 +1,20 @@
 /** Tests the UDP messengers on real sockets: validation, fault injection and fragmentation. */
+
 import assert from 'node:assert/strict';
 import { createSocket, Socket } from 'node:dgram';
 import { EventEmitter, once } from 'node:events';
 import { networkInterfaces } from 'node:os';
 import { suite, type TestContext, test } from 'node:test';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
-import { encodeDatagram } from '../../src/beyond/datagrams.ts';
+import { encodeDatagram, PROTOCOL_VERSION } from '../../src/beyond/datagrams.ts';
 import { FullMessenger } from '../../src/beyond/shell/full-messenger.ts';
 import type { TraceEvent } from '../../src/beyond/trace/events.ts';
-import { LocalMessenger } from '../../src/exports/legacy/shell/messengers.ts';
+import { provisionalRefusal } from '../../src/client/messages.ts';
 import type { PeerMessage, Reply } from '../../src/messages.ts';
-import { type Cluster, parseCluster } from '../../src/shell/config/cluster-file.ts';
-import { NO_AUTHENTICATION } from '../../src/shell/net/envelope.ts';
+import { type Cluster, parseCluster } from '../../src/shell/config/cluster.ts';
+import { createSharedKey, NO_AUTHENTICATION } from '../../src/shell/net/envelope.ts';
 import { Fragmenter, SAFE_DATAGRAM_BYTES } from '../../src/shell/net/fragmentation.ts';
-import { createEnvelope, createSharedKey } from '../../src/shell/net/hmac-envelope.ts';
+import { createEnvelope } from '../../src/shell/net/hmac-envelope.ts';
 import {
   isShortEnough,
   type MessengerOptions,
@@ -38,196 +38,197 @@ const NO_KEY = { key: null, trustsNetwork: false };
 const REQUEST_ID = '0123456789abcdef-1-1';
 const CHOSEN: Reply = { type: 'chosen', requestId: REQUEST_ID, instanceNumber: 3 };
 
-for (const Messenger of [LocalMessenger, UdpMessenger]) {
-  suite(`A ${Messenger.name}`, () => {
-    test('sends a datagram synchronously, so that a later fsync cannot delay it', async (t) => {
-      const port = await freePort();
-      const flag = new Int32Array(new SharedArrayBuffer(4));
-      const listener = new Worker(LISTENER_SOURCE, { eval: true, workerData: { port, flag } });
-      t.after(() => listener.terminate());
-      await once(listener, 'message'); // it is listening
-      const { messenger } = await openA(t, `${HOST}:${port}`, { Messenger });
-
-      messenger.send(['B'], HELLO);
-      // From here on this thread is blocked, as it would be during an fsync.
-      assert.notEqual(Atomics.wait(flag, 0, 0, 10_000), 'timed-out');
-    });
-
-    test('numbers and traces its messages, and sends the cluster name only to peers', async (t) => {
-      const peer = await openPeer(t);
-      const client = await openPeer(t);
-      const { messenger, events } = await openA(t, `${HOST}:${peer.port}`, { Messenger });
-      const to = `${HOST}:${client.port}`;
-      messenger.send(['B'], HELLO);
-      messenger.send(['B'], HELLO);
-      messenger.reply(to, CHOSEN);
-      const datagramTexts = [...(await peer.arrivals(2)), ...(await client.arrivals(1))];
-      assert.deepEqual(
-        datagramTexts.map((text) => JSON.parse(text)),
-        [
-          { seq: 1, cluster: 'A B', ...HELLO },
-          { seq: 2, cluster: 'A B', ...HELLO },
-          { seq: 3, ...CHOSEN },
-        ],
-      );
-      assert.deepEqual(
-        events.map(({ at: _, server: __, turn: ___, ...event }) => event),
-        [
-          { event: 'send', to: ['B'], seq: 1, message: HELLO },
-          { event: 'send', to: ['B'], seq: 2, message: HELLO },
-          { event: 'reply', to, seq: 3, message: CHOSEN },
-        ],
-      );
-    });
-
-    test('recognizes peers by address, and accepts only client messages from others', async (t) => {
-      const peer = await openPeer(t);
-      const client = await openPeer(t);
-      const { port, events, received, waitForEvents } = await openA(t, `${HOST}:${peer.port}`, {
-        Messenger,
-      });
-      client.send(port, encodeDatagram(1, HELLO, 'A B'));
-      client.send(port, encodeDatagram(2, CHOSEN));
-      await waitForEvents('reject', 2);
-      peer.send(port, encodeDatagram(3, { type: 'propose', value: 'x' }));
-      peer.send(port, encodeDatagram(4, CHOSEN));
-      await waitForEvents('reject', 4);
-      client.send(port, encodeDatagram(5, { type: 'propose', value: 'x' }));
-      client.send(port, encodeDatagram(6, { type: 'status', requestId: REQUEST_ID }));
-      peer.send(port, encodeDatagram(7, HELLO, 'A B'));
-      await waitForEvents('receive', 3);
-
-      const from = `${HOST}:${client.port}`;
-      const expected = [`${from}: propose`, `${from}: status`, 'B: sync_request'];
-      assert.deepEqual(received.sort(), expected);
-      const rejects = events.flatMap((event) => (event.event === 'reject' ? [event.why] : []));
-      assert.deepEqual(rejects, [
-        'only a server may send sync_request: send it from the address of a server of the cluster',
-        'only a server may send chosen: send it from the address of a server of the cluster',
-        'propose is not a message between servers',
-        'chosen is not a message between servers',
-      ]);
-    });
-
-    test('answers a malformed request with a refusal only if a client sent it', async (t) => {
-      const peer = await openPeer(t);
-      const client = await openPeer(t);
-      const { port, received, waitForEvents } = await openA(t, `${HOST}:${peer.port}`, {
-        Messenger,
-      });
-      const request = { seq: 1, type: 'foresee', requestId: REQUEST_ID };
-      const withExtraField = { ...request, type: 'status', depth: 3 };
-      for (const sent of [request, withExtraField]) {
-        client.send(port, Buffer.from(JSON.stringify(sent)));
-        peer.send(port, Buffer.from(JSON.stringify(sent)));
-      }
-      client.send(port, Buffer.from(JSON.stringify({ ...request, requestId: 'x' })));
-      await waitForEvents('reject', 5);
-      const replies = (await client.arrivals(4)).map((text) => JSON.parse(text));
-      const reasons = [
-        'unknown field "depth": expected only requestId',
-        'unknown type "foresee": expected a type like ' +
-          'propose, prepare, promise, nack, accept, accepted, sync_request, catchup',
-      ];
-      assert.deepEqual(
-        replies.flatMap(({ isFinal, why }) => (isFinal === false ? [why] : [])).sort(),
-        reasons.map((why) => `this server does not understand the request: ${why}`),
-      );
-      assert.deepEqual(received, []);
-    });
-
-    test('rejects and reports messages of another cluster, from any address', async (t) => {
-      const peer = await openPeer(t);
-      const stranger = await openPeer(t);
-      const { port, events, received, waitForEvents } = await openA(t, `${HOST}:${peer.port}`, {
-        Messenger,
-      });
-      for (const [count, from, cluster] of [
-        [1, peer, 'A B C'],
-        [2, stranger, 'A B with leases'],
-        [3, peer, null],
-      ] as const) {
-        from.send(port, encodeDatagram(1, HELLO, cluster));
-        await waitForEvents('reject', count);
-      }
-      assert.deepEqual(
-        events.map((event) => event.event === 'reject' && [event.from, event.why]),
-        [
-          ['B', 'its cluster is A B C, ours is A B'],
-          [`${HOST}:${stranger.port}`, 'it was started with --master, we were not'],
-          [
-            'B',
-            'cluster is missing: expected "A B"; ' +
-              'if the sender is an older version, stop all servers, then upgrade all',
-          ],
-        ],
-      );
-      assert.deepEqual(received, []);
-    });
-
-    test('survives a failed send, and traces the datagram as lost', async (t) => {
-      const peer = `${HOST}:${(await openPeer(t)).port}`;
-      const { messenger, events, waitForEvents } = await openA(t, peer, { Messenger });
-      messenger.reply(peer, CHOSEN);
-      const send = t.mock.method(Socket.prototype, 'send', (...args: unknown[]) => {
-        setImmediate(args.at(-1) as (error: Error) => void, new Error('send EACCES'));
-      });
-      messenger.reply(peer, CHOSEN);
-      messenger.send(['B'], HELLO);
-      send.mock.restore();
-      await waitForEvents('lost', 2);
-      const lost = events.flatMap((event) =>
-        event.event === 'lost' ? [[event.to, event.seq]] : [],
-      );
-      assert.deepEqual(lost, [
-        [[], 2],
-        [['B'], 3],
-      ]);
-    });
-
-    test('traces a datagram dropped by fault injection as lost', async (t) => {
-      const faults = { ...NO_FAULTS, drop: 1 };
-      const { messenger, events } = await openA(t, UNUSED_ADDRESS, { Messenger, faults });
-      messenger.send(['B'], HELLO);
-      assert.deepEqual(
-        events.map(({ event }) => event),
-        ['send', 'lost'],
-      );
-    });
-
-    test('duplicates a datagram if fault injection asks for it', async (t) => {
-      const faults = { drop: 0, duplicate: 1, minDelayMs: 10, maxDelayMs: 20 };
-      const peer = await openPeer(t);
-      const { messenger } = await openA(t, `${HOST}:${peer.port}`, { Messenger, faults });
-      messenger.send(['B'], HELLO);
-      const [first, second] = await peer.arrivals(2);
-      assert.deepEqual(first, second);
-    });
-
-    test('sends no delayed datagram after it is closed', async (t) => {
-      const faults = { ...NO_FAULTS, minDelayMs: 20, maxDelayMs: 20 };
-      const peer = await openPeer(t);
-      const { messenger } = await openA(t, `${HOST}:${peer.port}`, { Messenger, faults });
-      messenger.send(['B'], HELLO);
-      messenger.close();
-      messenger.send(['B'], HELLO);
-      // A datagram that leaves after 20 ms arrives before one that leaves after 60 ms.
-      setTimeout(() => peer.send(peer.port, 'the end'), 60);
-      assert.deepEqual(await peer.arrivals(1), ['the end']);
-    });
-  });
-}
-
 suite('A UdpMessenger', () => {
+  test('sends a datagram synchronously, so that a later fsync cannot delay it', async (t) => {
+    const port = await freePort();
+    const flag = new Int32Array(new SharedArrayBuffer(4));
+    const listener = new Worker(LISTENER_SOURCE, { eval: true, workerData: { port, flag } });
+    t.after(() => listener.terminate());
+    await once(listener, 'message'); // it is listening
+    const { messenger } = await openA(t, `${HOST}:${port}`);
+
+    messenger.send(['B'], HELLO);
+    // From here on this thread is blocked, as it would be during an fsync.
+    assert.notEqual(Atomics.wait(flag, 0, 0, 10_000), 'timed-out');
+  });
+
+  test('numbers and traces its messages, and sends the cluster name only to peers', async (t) => {
+    const peer = await openPeer(t);
+    const client = await openPeer(t);
+    const { messenger, events } = await openA(t, `${HOST}:${peer.port}`);
+    const to = `${HOST}:${client.port}`;
+    messenger.send(['B'], HELLO);
+    messenger.send(['B'], HELLO);
+    messenger.reply(to, CHOSEN);
+    const datagramTexts = [...(await peer.arrivals(2)), ...(await client.arrivals(1))];
+    assert.deepEqual(
+      datagramTexts.map((text) => JSON.parse(text)),
+      [
+        { seq: 1, cluster: 'A B', protocolVersion: PROTOCOL_VERSION, ...HELLO },
+        { seq: 2, cluster: 'A B', protocolVersion: PROTOCOL_VERSION, ...HELLO },
+        { seq: 3, ...CHOSEN },
+      ],
+    );
+    assert.deepEqual(
+      events.map(({ at: _, server: __, turn: ___, ...event }) => event),
+      [
+        { event: 'send', to: ['B'], seq: 1, message: HELLO },
+        { event: 'send', to: ['B'], seq: 2, message: HELLO },
+        { event: 'reply', to, seq: 3, message: CHOSEN },
+      ],
+    );
+  });
+
+  test('recognizes peers by address, and accepts only client messages from others', async (t) => {
+    const peer = await openPeer(t);
+    const client = await openPeer(t);
+    const { port, events, received, waitForEvents } = await openA(t, `${HOST}:${peer.port}`);
+    client.send(port, encodeDatagram(1, HELLO, 'A B'));
+    client.send(port, encodeDatagram(2, CHOSEN));
+    await waitForEvents('reject', 2);
+    peer.send(port, encodeDatagram(3, { type: 'propose', value: 'x' }));
+    peer.send(port, encodeDatagram(4, CHOSEN));
+    await waitForEvents('reject', 4);
+    client.send(port, encodeDatagram(5, { type: 'propose', value: 'x' }));
+    client.send(port, encodeDatagram(6, { type: 'status', requestId: REQUEST_ID }));
+    peer.send(port, encodeDatagram(7, HELLO, 'A B'));
+    await waitForEvents('receive', 3);
+
+    const from = `${HOST}:${client.port}`;
+    const expected = [`${from}: propose`, `${from}: status`, 'B: sync_request'];
+    assert.deepEqual(received.sort(), expected);
+    const rejects = events.flatMap((event) => (event.event === 'reject' ? [event.why] : []));
+    assert.deepEqual(rejects, [
+      'only a server may send sync_request: send it from the address of a server of the cluster',
+      'only a server may send chosen: send it from the address of a server of the cluster',
+      'propose is not a message between servers',
+      'chosen is not a message between servers',
+    ]);
+  });
+
+  test('answers a malformed request with a refusal only if a client sent it', async (t) => {
+    const peer = await openPeer(t);
+    const client = await openPeer(t);
+    const { port, received, waitForEvents } = await openA(t, `${HOST}:${peer.port}`);
+    const request = { seq: 1, type: 'foresee', requestId: REQUEST_ID };
+    const withInvalidField = { ...request, type: 'read', isLocal: 3 };
+    for (const sent of [request, withInvalidField]) {
+      client.send(port, Buffer.from(JSON.stringify(sent)));
+      peer.send(port, Buffer.from(JSON.stringify(sent)));
+    }
+    client.send(port, Buffer.from(JSON.stringify({ ...request, requestId: 'x' })));
+    await waitForEvents('reject', 5);
+    const replies = (await client.arrivals(2)).map((text) => JSON.parse(text));
+    const reasons = [
+      'invalid isLocal: expected true or false, got 3',
+      'unknown type "foresee": expected a type like ' +
+        'propose, prepare, promise, nack, accept, accepted, sync_request, catchup',
+    ];
+    assert.deepEqual(
+      replies.flatMap(({ isFinal, why }) => (isFinal === false ? [why] : [])).sort(),
+      reasons.map((why) => `this server does not understand the request: ${why}`),
+    );
+    assert.deepEqual(received, []);
+  });
+
+  test('rejects and reports messages of another cluster, from any address', async (t) => {
+    const peer = await openPeer(t);
+    const stranger = await openPeer(t);
+    const { port, events, received, waitForEvents } = await openA(t, `${HOST}:${peer.port}`);
+    for (const [count, from, cluster] of [
+      [1, peer, 'A B C'],
+      [2, stranger, 'A B with leases'],
+      [3, peer, null],
+    ] as const) {
+      from.send(port, encodeDatagram(1, HELLO, cluster));
+      await waitForEvents('reject', count);
+    }
+    assert.deepEqual(
+      events.map((event) => event.event === 'reject' && [event.from, event.why]),
+      [
+        ['B', 'its cluster is A B C, ours is A B'],
+        [`${HOST}:${stranger.port}`, 'it was started with --master, we were not'],
+        ['B', 'cluster is missing: expected "A B"'],
+      ],
+    );
+    assert.deepEqual(received, []);
+  });
+
+  test('survives a failed send, and traces the datagram as lost', async (t) => {
+    const peer = `${HOST}:${(await openPeer(t)).port}`;
+    const { messenger, events, waitForEvents } = await openA(t, peer);
+    messenger.reply(peer, CHOSEN);
+    const send = t.mock.method(Socket.prototype, 'send', (...args: unknown[]) => {
+      setImmediate(args.at(-1) as (error: Error) => void, new Error('send EACCES'));
+    });
+    messenger.reply(peer, CHOSEN);
+    messenger.send(['B'], HELLO);
+    send.mock.restore();
+    await waitForEvents('lost', 2);
+    const lost = events.flatMap((event) => (event.event === 'lost' ? [[event.to, event.seq]] : []));
+    assert.deepEqual(lost, [
+      [[], 2],
+      [['B'], 3],
+    ]);
+  });
+
+  test('traces a datagram dropped by fault injection as lost', async (t) => {
+    const faults = { ...NO_FAULTS, drop: 1 };
+    const { messenger, events } = await openA(t, UNUSED_ADDRESS, { faults });
+    messenger.send(['B'], HELLO);
+    assert.deepEqual(
+      events.map(({ event }) => event),
+      ['send', 'lost'],
+    );
+  });
+
+  test('duplicates a datagram if fault injection asks for it', async (t) => {
+    const faults = { drop: 0, duplicate: 1, minDelayMs: 10, maxDelayMs: 20 };
+    const peer = await openPeer(t);
+    const { messenger } = await openA(t, `${HOST}:${peer.port}`, { faults });
+    messenger.send(['B'], HELLO);
+    const [first, second] = await peer.arrivals(2);
+    assert.deepEqual(first, second);
+  });
+
+  test('sends no delayed datagram after it is closed', async (t) => {
+    const faults = { ...NO_FAULTS, minDelayMs: 20, maxDelayMs: 20 };
+    const peer = await openPeer(t);
+    const { messenger } = await openA(t, `${HOST}:${peer.port}`, { faults });
+    messenger.send(['B'], HELLO);
+    messenger.close();
+    messenger.send(['B'], HELLO);
+    // A datagram that leaves after 20 ms arrives before one that leaves after 60 ms.
+    setTimeout(() => peer.send(peer.port, 'the end'), 60);
+    assert.deepEqual(await peer.arrivals(1), ['the end']);
+  });
+
+  test('sends a refusal once, as plain JSON', async (t) => {
+    const client = await openPeer(t);
+    const { messenger } = await openA(t, UNUSED_ADDRESS);
+    const refusal = {
+      type: 'refused',
+      requestId: REQUEST_ID,
+      ...provisionalRefusal('no'),
+    } as const;
+    for (const reply of [refusal, CHOSEN]) messenger.reply(`${HOST}:${client.port}`, reply);
+    const [first = '', second = ''] = await client.arrivals(2);
+    assert.equal(first, JSON.stringify(JSON.parse(first)));
+    assert.deepEqual(JSON.parse(first), { seq: 1, ...refusal });
+    assert.deepEqual(JSON.parse(second), { seq: 2, ...CHOSEN });
+  });
+
   test('lists a peer in unheard() until the protocol version of that peer is known', async (t) => {
     const port = await freePort();
     const cluster = parseCluster({ A: `${HOST}:${await freePort()}`, B: `${HOST}:${port}` });
     const opened = await openCluster(t, cluster, { Messenger: FullMessenger });
     const messenger = opened.messenger as FullMessenger;
     assert.deepEqual(messenger.unheard(), ['B']);
-    await openCluster(t, cluster, {}, 'B');
-    while (messenger.unheard().length > 0) await sleep(5);
-    assert.deepEqual(messenger.olderThan(2), []);
+    (await openCluster(t, cluster, {}, 'B')).messenger.send(['A'], HELLO);
+    await opened.waitForEvents('receive', 1);
+    assert.deepEqual(messenger.unheard(), []);
+    assert.deepEqual(messenger.olderThan(PROTOCOL_VERSION), []);
+    assert.deepEqual(messenger.olderThan(PROTOCOL_VERSION + 1), ['B']);
   });
 
   test('reaches a peer whose host name resolves only after startup', async (t) => {
@@ -473,9 +474,9 @@ test('a datagram does not overtake those that arrived before the server started'
       queueMicrotask(() => messenger.deliverTo(receiver));
       return true;
     };
-    messenger.checkPeersWith({ receiveControl, messageSuffix: () => '', admit: () => null });
+    messenger.checkPeersWith({ receiveControl, claim: assert.fail, admit: () => null });
     client.send(port, encodeDatagram(1, { type: 'propose', value: 'first' }));
-    peer.send(port, 'reply');
+    peer.send(port, '{}');
     client.send(port, encodeDatagram(2, { type: 'propose', value: 'second' }));
   });
   assert.deepEqual(values, ['first', 'second']);
@@ -534,10 +535,10 @@ test('a messenger reports a cluster mismatch even if the message type is unknown
   assert.deepEqual(sources, ['B']);
 });
 
-test('a LocalMessenger reassembles a fragmented message', async (t) => {
+test('a messenger with isLoopbackOnly reassembles a fragmented message', async (t) => {
   const peer = await openPeer(t);
   const { port, waitForEvents, received } = await openA(t, `${HOST}:${peer.port}`, {
-    Messenger: LocalMessenger,
+    isLoopbackOnly: true,
   });
   const peerFragmenter = new Fragmenter(() => 0);
   const id = 'A-0123abcd-1';

@@ -2,8 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TraceEvent } from '../../src/beyond/trace/events.ts';
+import type { Fault } from '../../src/learn/simulation/fault-names.ts';
 import { run } from '../../src/learn/simulation/run.ts';
-import { type Fault, generateSchedule } from '../../src/learn/simulation/schedule.ts';
+import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
 import { executeStory } from '../../src/learn/simulation/story/story.ts';
 import { listFiles } from '../../src/programs/common/list-files.ts';
 import { PROJECT } from './project.ts';

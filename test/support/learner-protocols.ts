@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import 'tsx'; // a learner writes TypeScript
 import { formatResult } from '../../src/programs/invent/format-result.ts';
-import { PROGRESS } from '../../src/programs/invent/results.ts';
+import { SLOT_COUNT } from '../../src/programs/invent/results.ts';
 import { checkFile } from '../../src/programs/invent/worker.ts';
 import { temporaryDirectory } from './processes.ts';
 
@@ -40,7 +40,7 @@ export async function checkText(t: TestContext, text: string, name = 'mine.mts')
   const path = join(temporaryDirectory(t), name);
   writeFileSync(path, text);
   const lines: string[] = [];
-  await checkFile(path, new Int32Array(PROGRESS.length), (result) => {
+  await checkFile(path, new Int32Array(SLOT_COUNT), (result) => {
     lines.push(...formatResult(result, 'mine.ts'));
   });
   return lines.join('\n');

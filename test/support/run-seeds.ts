@@ -4,9 +4,9 @@ import { decodeDatagram, encodeDatagram } from '../../src/beyond/datagrams.ts';
 import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { ANY_UID } from '../../src/checks/shapes.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
+import type { Fault } from '../../src/learn/simulation/fault-names.ts';
 import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
 import { type Outcome, run, type Variant } from '../../src/learn/simulation/run.ts';
-import type { Fault } from '../../src/learn/simulation/schedule.ts';
 import { seeds } from './seeds.ts';
 
 interface SeedOptions {

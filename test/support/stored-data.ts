@@ -8,7 +8,7 @@ export function storedData(...path: readonly string[]): string {
   return join(PROJECT, 'test', 'stored-data', ...path);
 }
 
-/** Returns the releases, such as `1.0`, whose folder has this file or folder. Throws if none has. */
+/** Returns the releases, such as `1.0`, whose folder has this entry. Throws if none has. */
 export function releasesWith(name: string): string[] {
   const releases = readdirSync(storedData()).filter((release) =>
     existsSync(storedData(release, name)),

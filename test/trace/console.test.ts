@@ -25,13 +25,8 @@ import type {
 } from '../../src/messages.ts';
 import { createColourScheme } from '../../src/shell/output/colours.ts';
 import { type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
-import {
-  type ColourScheme,
-  ConsoleLines,
-  NO_COLOURS,
-  type TimeStyle,
-} from '../../src/trace/console.ts';
-import { currentValueText } from '../../src/trace/line-content.ts';
+import { ConsoleLines } from '../../src/trace/console.ts';
+import { type ColourScheme, NO_COLOURS, type TimeStyle } from '../../src/trace/line.ts';
 import { replyContent } from '../../src/trace/message-text.ts';
 import { columnsOf, printable, shorten } from '../../src/trace/printable.ts';
 
@@ -647,8 +642,4 @@ test('shorten() truncates text to a column width without splitting a character',
     ['😀😀', 3, '😀…'],
   ];
   for (const [text, columns, expected] of table) assert.equal(shorten(text, columns), expected);
-});
-
-test('currentValueText can be passed to map, as in version 1.7', () => {
-  assert.deepEqual(['x'].map(currentValueText), [currentValueText('x')]);
 });

@@ -6,7 +6,7 @@ import { describeKind } from '../../src/beyond/kinds.ts';
 import { replicaClassForKind } from '../../src/learn/simulation/replicas.ts';
 import { World } from '../../src/learn/simulation/world.ts';
 import { RETRANSMIT_INTERVAL_MS } from '../../src/resolution-strategy.ts';
-import { NO_COLOURS } from '../../src/trace/console.ts';
+import { NO_COLOURS } from '../../src/trace/line.ts';
 import { RetransmissionFilter } from '../../src/trace/retransmissions.ts';
 import { evaluateConstant } from '../support/sources.ts';
 

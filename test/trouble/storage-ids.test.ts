@@ -8,7 +8,7 @@ import { EMPTY_CHAIN } from '../../src/chain.ts';
 import { quorumOf, type Uid } from '../../src/composable-paxos.ts';
 import { INVARIANT } from '../../src/learn/checker/invariants/numbers.ts';
 import { findBug } from '../../src/learn/simulation/broken/all.ts';
-import type { Bug } from '../../src/learn/simulation/broken/layers.ts';
+import type { Bug } from '../../src/learn/simulation/broken/bug.ts';
 import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { HeartbeatReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
@@ -22,13 +22,8 @@ import {
   UNKNOWN_ID,
   WrongStorageError,
 } from '../../src/trouble/storage-ids.ts';
-import {
-  decodeDatagram,
-  encodeDatagram,
-  protocolVersionOf,
-  senderHasState,
-} from '../../src/wire/datagrams.ts';
-import { claimBytesOf, decodeClaim, encodeClaim } from '../../src/wire/storage-id-claims.ts';
+import type { DatagramFields } from '../../src/wire/datagrams.ts';
+import { readClaim } from '../../src/wire/storage-id-claims.ts';
 import { longTest, quickSample } from '../support/extent.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
@@ -136,7 +131,6 @@ suite('StorageIdCheck', () => {
     for (const server of [a, b]) server.restart();
     assert.deepEqual([a.receive(b), b.receive(a)], ['counts', 'counts']);
     assert.deepEqual([a.saves, b.saves], saves);
-    assert.equal(a.check.claim(), a.check.claim());
   });
 
   test('sends no id without a state, so the server may restart', () => {
@@ -165,13 +159,13 @@ suite('StorageIdCheck', () => {
   test('stops a server without a state if a peer has recorded one for it', () => {
     const [a, c] = [new Server('A'), new Server('C')];
     a.receive(new Server('B'));
-    c.check.admitWithoutClaim('B', true);
+    c.check.recordUnknownId('B');
     for (const peer of [a, c]) {
       assert.equal(new Server('B', { hasState: false }).receive(peer), 'stops');
     }
   });
 
-  test('remembers no id that an earlier release sends without a state', () => {
+  test('remembers no id that a peer sends without a state', () => {
     const [a, b, c] = [new Server('A'), new Server('B'), new Server('C')];
     assert.equal(a.receive(c, { ...c.check.claim(), id: '0a1b2c3d', hasState: false }), 'counts');
     b.receive(c);
@@ -209,7 +203,7 @@ suite('StorageIdCheck', () => {
 
   test('refuses a wiped server that has died between its first save and that of its id', () => {
     const a = new Server('A');
-    a.check.admitWithoutClaim('B', true);
+    a.check.recordUnknownId('B');
     const b = new Server('B', { hasState: false });
     b.check.claim();
     b.hasState = true;
@@ -217,10 +211,9 @@ suite('StorageIdCheck', () => {
     assert.deepEqual([a.receive(b), b.receive(a)], ['drops', 'stops']);
   });
 
-  test('saves a record without an id in the form that version 1.3 discards', () => {
+  test('keeps the ids of its peers, but has none itself, until it has a state', () => {
     const b = new Server('B', { hasState: false });
     b.receive(new Server('A'));
-    assert.deepEqual([b.record?.hasState, b.hasState], [true, false]);
     const { id, hasState, peers } = b.restart().claim();
     assert.deepEqual([id, hasState, Object.keys(peers)], [null, false, ['A']]);
   });
@@ -288,10 +281,9 @@ suite('StorageIdCheck', () => {
   test('accepts the first storage id of an upgraded peer, but not of a wiped one', () => {
     const a = new Server('A');
     const c = new Server('C');
-    a.check.admitWithoutClaim('B', true);
+    a.check.recordUnknownId('B');
     a.restart();
     const wiped = new Server('B', { servers: 'ABCDE' });
-    wiped.check.admitWithoutClaim('D', true); // another older server does not vouch for it
     c.receive(wiped);
     assert.equal(a.receive(c), 'counts');
     const d = new Server('D');
@@ -305,9 +297,11 @@ suite('StorageIdCheck', () => {
 
   test("accepts a server that voted while its peer's release had no storage ids", () => {
     const b = new Server('B');
-    b.check.admitWithoutClaim('A', false);
+    b.check.claim();
+    b.record = b.record && { ...b.record, olderPeers: ['A'] };
+    b.restart();
     const upgraded = new Server('A', { isUpgraded: true });
-    upgraded.check.addLegacyPeer('B', true);
+    upgraded.check.recordUnknownId('B');
     assert.deepEqual([upgraded.receive(b), b.receive(upgraded)], ['counts', 'counts']);
   });
 
@@ -350,79 +344,85 @@ suite('StorageIdCheck', () => {
   });
 });
 
-suite('The storage id data in a datagram', () => {
-  const message = {
-    type: 'prepare',
-    instanceNumber: 1,
-    proposalId: { number: 2, uid: 'A' },
-  } as const;
+suite('readClaim', () => {
+  const peers = { B: 'r7', C2: UNKNOWN_ID };
+  const claim = { uid: 'D2', id: '0a1b2c3d', hasState: true, predatesId: false, peers };
 
-  test('survives encoding and decoding, and leaves the JSON message readable', () => {
-    const longest = Object.fromEntries([...'ABCDEFGHI'].map((uid) => [`${uid}9999`, 'ffffffff']));
-    for (const peers of [{}, { B: 'r7', C2: UNKNOWN_ID }, longest]) {
-      for (const [id, hasState] of [
-        [null, true],
-        ['0a1b2c3d', false],
-        ['r12', true],
-      ] as const) {
-        const olderPeers = Object.keys(peers);
-        const claim = { uid: 'D2', id, hasState, predatesId: id === null, olderPeers, peers };
-        const bytes = encodeDatagram(7, message, 'A B C', encodeClaim(claim));
-        assert.deepEqual(decodeClaim(claimBytesOf(bytes)), claim);
-        assert.deepEqual(decodeDatagram(bytes, ['A'], 'A B C'), { seq: 7, message });
-        assert.equal(senderHasState(bytes, { type: 'propose', value: 'no vote' }), hasState);
-        assert.equal(
-          protocolVersionOf(bytes),
-          protocolVersionOf(encodeDatagram(7, message, 'A B C')),
-        );
-      }
+  test('returns the claim of a datagram, or null if it has none', () => {
+    for (const storageIds of [claim, { ...claim, id: null }, { ...claim, newField: 1 }]) {
+      assert.deepEqual(readClaim({ storageIds }), storageIds);
     }
+    assert.equal(readClaim({ type: 'prepare' }), null);
   });
 
-  test('is treated as absent if only ordinary whitespace follows the JSON message', () => {
-    for (const end of ['', '\n', ' \n', '\r\n', ' '.repeat(7), '\t'.repeat(13)]) {
-      assert.equal(decodeClaim(claimBytesOf(Buffer.from(`{}${end}`))), null);
+  test('names the invalid field of a claim', () => {
+    const ten = Object.fromEntries([...'ABCDEFGHIJ'].map((uid) => [uid, 'r7']));
+    for (const [field, value] of [
+      ['id', UNKNOWN_ID],
+      ['id', '0a1b2c3d4'],
+      ['uid', 'd'],
+      ['peers', { B: 'xr7' }],
+      ['peers', ten],
+    ] as const) {
+      const why = readClaim({ storageIds: { ...claim, [field]: value } });
+      assert.match(String(why), new RegExp(`^invalid storageIds\\.${field}`));
     }
   });
 });
 
 suite('StorageIdExchange', () => {
   function exchangeOf(server: Server) {
-    const sent: Uint8Array[] = [];
-    const send = (_to: Uid, datagram: Uint8Array) => void sent.push(datagram);
-    const options = { check: server.check, storage: server, send, onDisagreement: () => {} };
-    return { exchange: new StorageIdExchange(options), sent };
+    const sent: DatagramFields[] = [];
+    const exchange = new StorageIdExchange({
+      check: server.check,
+      storage: server,
+      cluster: 'A B C',
+      send: (_to, fields) => void sent.push(JSON.parse(JSON.stringify(fields))),
+      onDisagreement: () => {},
+    });
+    return { exchange, sent };
   }
 
-  test('answers an older-release peer that asks whether this server knows it', () => {
-    const a = new Server('A');
-    a.receive(new Server('B'));
-    const { exchange, sent } = exchangeOf(a);
-    for (const uid of ['B', 'C']) assert.ok(exchange.receiveControl(uid, Uint8Array.of(4)));
-    assert.deepEqual(
-      sent.map((reply) => [...reply.subarray(0, 2)]),
-      [
-        [5, 1],
-        [5, 0],
-      ],
-    );
+  /** Returns the answer to B's query from a server that has or has not recorded an id for B. */
+  function reportOf(uid: Uid, { knowsB }: { knowsB: boolean }): DatagramFields {
+    const server = new Server(uid);
+    if (knowsB) server.receive(new Server('B'));
+    const { exchange, sent } = exchangeOf(server);
+    assert.ok(exchange.receiveControl('B', { type: 'storage_query' }));
+    return sent[0] ?? assert.fail('no report');
+  }
+
+  test('lets a new server start once no peer has recorded it', async (t) => {
+    t.mock.timers.enable({ apis: ['setTimeout'] });
+    const { exchange, sent } = exchangeOf(new Server('B', { hasState: false }));
+    const started = exchange.queryPeers(['A']);
+    assert.deepEqual(sent, [{ type: 'storage_query', cluster: 'A B C', instanceNumber: 1 }]);
+    exchange.receiveControl('A', reportOf('A', { knowsB: false }));
+    await started;
   });
 
   test('reports a refusal once, even if several peers send one', async () => {
     const { exchange } = exchangeOf(new Server('B', { hasState: false }));
     const started = exchange.queryPeers(['A', 'C']);
-    exchange.receiveControl('A', Uint8Array.of(5, 1));
+    exchange.receiveControl('A', reportOf('A', { knowsB: true }));
     await assert.rejects(started, WrongStorageError);
-    assert.doesNotThrow(() => exchange.receiveControl('C', Uint8Array.of(5, 1)));
+    assert.doesNotThrow(() => exchange.receiveControl('C', reportOf('C', { knowsB: true })));
   });
 
-  test('lets a server with saved state start even if an older-release peer knows it', async () => {
-    const b = new Server('B', { hasState: false });
-    const { exchange } = exchangeOf(b);
-    const started = exchange.queryPeers(['A']);
-    b.hasState = true;
-    exchange.receiveControl('A', Uint8Array.of(5, 1));
-    await assert.doesNotReject(started);
+  test('admits a peer that sends no ids, and records that it has a state once it votes', () => {
+    const a = new Server('A');
+    const { exchange } = exchangeOf(a);
+    assert.equal(exchange.admit('B', { type: 'sync_request' }), null);
+    assert.equal(a.record?.peers['B'], undefined);
+    assert.equal(exchange.admit('B', { type: 'accepted', proposalId: {} }), null);
+    assert.equal(a.record?.peers['B'], UNKNOWN_ID);
+  });
+
+  test('drops a message with an invalid claim, and records nothing', () => {
+    const a = new Server('A');
+    const fields = { type: 'accepted', proposalId: {}, storageIds: 7 };
+    assert.match(`${exchangeOf(a).exchange.admit('B', fields)}`, /^invalid storageIds/);
+    assert.equal(a.record, null);
   });
 });
 

@@ -1,8 +1,8 @@
 /** `POST /locks/NAME` with `If-None-Match: *`: the sender's side of `store/create-only.ts`. */
 import { performance } from 'node:perf_hooks';
+import type { PoolResult } from '../shell/client/session-pool.ts';
 import { formatLosingCommand } from '../store/create-only.ts';
 import { NOT_HELD, parseLockHolder, parseLockToken } from '../store/locks.ts';
-import type { PoolResult } from './client-pool.ts';
 import type { RequestContext } from './context.ts';
 import { HttpError } from './http-error.ts';
 import {
@@ -29,7 +29,7 @@ export async function createLock(
   const holder = parseLockHolder(answer);
   if (holder?.owner === owner) throw alreadyHeldError(owner, holder.token, requestId);
   // A token is the number of the instance in which the lock was acquired. So a lower one shows a
-  // renewal. Only a leaderless proposer, or one before version 1.14, lets that happen.
+  // renewal. Only a leaderless proposer lets that happen.
   const token = parseLockToken(answer);
   if (token !== null && token < instanceNumber) throw alreadyHeldError(owner, token, requestId);
   return applied;

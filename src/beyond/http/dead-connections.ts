@@ -10,7 +10,7 @@
 import { readFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { endianness } from 'node:os';
-import { canonicalHost } from '../../shell/config/cluster-file.ts';
+import { canonicalHost } from '../../shell/config/cluster.ts';
 
 /** A function that returns this machine's TCP connections in the format of `/proc/net/tcp`. */
 export type TcpTableReader = () => string;

@@ -1,7 +1,12 @@
 /** Parses and validates the `--http` flags: address, token and allowed origins. */
-import { type Address, formatAddress, parseAddress } from '../../shell/config/cluster-file.ts';
-import { MIN_KEY_BYTES } from '../../shell/net/hmac-envelope.ts';
-import { isLoopback, readSecretText } from '../../shell/net/shared-key.ts';
+import {
+  type Address,
+  formatAddress,
+  isLoopback,
+  parseAddress,
+} from '../../shell/config/cluster.ts';
+import { MIN_KEY_BYTES } from '../../shell/net/envelope.ts';
+import { readSecretText } from '../../shell/net/shared-key.ts';
 import { describeError, UsageError } from '../../shell/runtime/failure.ts';
 import type { HttpOptions } from './server.ts';
 

@@ -5,7 +5,7 @@
 import type { Uid } from '../../composable-paxos.ts';
 import type { Messenger } from '../../environment.ts';
 import type { ClientMessage, Reply } from '../../messages.ts';
-import type { Cluster } from '../../shell/config/cluster-file.ts';
+import type { Cluster } from '../../shell/config/cluster.ts';
 import { createEnvelope } from '../../shell/net/hmac-envelope.ts';
 import type { Protection } from '../../shell/net/udp-messenger.ts';
 import type { Turns } from '../../shell/runtime/turns.ts';
@@ -13,7 +13,6 @@ import { messengerWith } from '../messenger-with.ts';
 import { ClientNetwork } from '../shell/client/client-network.ts';
 import { ClientPool } from './client-pool.ts';
 import type { ServedReplica } from './context.ts';
-import { OlderProposers } from './older-proposers.ts';
 
 /** What the HTTP server needs from the Paxos server that hosts it. */
 export interface HttpHost {
@@ -38,8 +37,6 @@ export class ReplicaClients {
   readonly #network: ClientNetwork;
   /** Counts the messages to and from the replica, to give each a sequence number in the trace. */
   #messageCount = 0;
-  /** The replica's messenger, which knows the peers' protocol versions. */
-  #messenger: Messenger | null = null;
 
   private constructor({ uid, cluster, turns }: HttpHost, network: ClientNetwork) {
     this.#turns = turns;
@@ -59,20 +56,12 @@ export class ReplicaClients {
       // the lowest at which a new request can take effect.
       return replica?.reached ?? (replica?.master === uid ? replica.instanceNumber : null);
     };
-    const peers = new OlderProposers({
-      send: (to, message) => network.send(to, message),
-      isInFlight: (request) => this.pool.isInFlight(request),
-      isOldest: (peer) => this.#messenger?.olderThan?.(2).includes(peer) ?? false,
-    });
     this.pool = new ClientPool(getVoters, pickServer, getCurrentInstance, (to, message) => {
       if (to === uid) this.#sendToReplica(message);
-      else peers.send(to, message);
+      else network.send(to, message);
     });
     this.pool.ownServer = { uid, pollPeers: () => turns.run(() => this.replica?.pollPeers?.()) };
-    network.listen(
-      (from, reply) =>
-        from !== uid && (peers.resendIfRejected(from, reply) || this.pool.receive(from, reply)),
-    );
+    network.listen((from, reply) => from !== uid && this.pool.receive(from, reply));
   }
 
   static async open(host: HttpHost): Promise<ReplicaClients> {
@@ -84,7 +73,6 @@ export class ReplicaClients {
 
   /** Wraps the replica's messenger, so that its replies to the sessions reach them. */
   wrapMessenger(messenger: Messenger): Messenger {
-    this.#messenger = messenger;
     return messengerWith(messenger, {
       reply: (to, message) => {
         if (to === HTTP_CLIENT) this.#deliverReply(message);

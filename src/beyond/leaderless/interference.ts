@@ -23,19 +23,11 @@
 import { type LinkId, parseRequestId } from '../../chain.ts';
 import { commandConflictKeys } from '../store/commands.ts';
 import { unbatchLink } from '../store/links.ts';
-import { queryConflictKey } from '../store/queries.ts';
 import { type Command, isBarrier } from './links.ts';
-
-export { isBarrier };
 
 /** Creates a barrier. */
 export function createBarrier(id: LinkId): Command {
   return { read: null, id };
-}
-
-/** Returns the first conflict key of a command or query. Kept for backward compatibility. */
-export function firstConflictKeyOf(text: string): string {
-  return queryConflictKey(text) ?? commandConflictKeys(text)[0] ?? '';
 }
 
 /** Returns the conflict keys of a command or a batch of commands. Do not pass a barrier. */

@@ -36,13 +36,14 @@ import type { ReplicaEvent } from '../../replica-events.ts';
 import { EPAXOS_EVENT, reportOf, type SlowPathReason } from './events.ts';
 import { type LeaderlessInstance, NEXT_STEP, type PreAcceptVerdict } from './instance.ts';
 import { Instances } from './instances.ts';
-import { ConflictIndex, conflictKeysOf, isBarrier } from './interference.ts';
+import { ConflictIndex, conflictKeysOf } from './interference.ts';
 import {
   type Command,
   commandOf,
   createEpaxosLink,
   createNoOp,
   type EpaxosLink,
+  isBarrier,
   isNoOp,
   sortedUnique,
 } from './links.ts';

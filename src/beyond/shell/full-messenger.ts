@@ -12,14 +12,12 @@ import {
   isLoopback,
   splitAddress,
 } from '../../shell/config/cluster.ts';
-import { SHORT_PROBE } from '../../shell/net/fragmentation.ts';
 import {
   type MessengerOptions,
   type Receiver,
   UdpMessenger,
 } from '../../shell/net/udp-messenger.ts';
 import type { Turns } from '../../shell/runtime/turns.ts';
-import { protocolVersionOf } from '../../wire/datagrams.ts';
 
 type Members = Readonly<Record<Uid, { readonly address: string }>>;
 
@@ -30,10 +28,8 @@ declare module '../../shell/net/udp-messenger.ts' {
   }
 }
 
-/** A server that has not answered probes for this long is assumed to be down. */
-const PROBE_TIMEOUT_MS = 3_000;
-/** The first protocol version that supports probes, and long messages split into fragments. */
-const FIRST_VERSION_WITH_FRAGMENTS = 2;
+/** A server that has not answered for this long is assumed to be down. */
+const ANSWER_TIMEOUT_MS = 3_000;
 
 export class FullMessenger extends UdpMessenger {
   readonly #uid: Uid;
@@ -48,8 +44,8 @@ export class FullMessenger extends UdpMessenger {
   #staleAddresses: ReadonlyMap<Uid, string> = new Map();
   /** The protocol version of each peer from which a datagram has arrived. */
   readonly #peerVersions = new Map<Uid, number>();
-  /** When the peers of unknown version were first probed, or null if they never were. */
-  #firstProbeAtMs: number | null = null;
+  /** When the peers of unknown version were first asked for, or null if they never were. */
+  #firstAskedAtMs: number | null = null;
 
   protected constructor(
     uid: Uid,
@@ -88,9 +84,9 @@ export class FullMessenger extends UdpMessenger {
   }
 
   /**
-   * Returns the peers whose protocol version is unknown because they have sent nothing yet, and
-   * sends each a probe. From `PROBE_TIMEOUT_MS` after the first probe, returns an empty list.
-   * Protocol version 1 has no probes, so the caller must also send a message that it answers.
+   * Returns the peers whose protocol version is unknown because they have sent nothing yet. The
+   * caller must send them a message that they answer. From `ANSWER_TIMEOUT_MS` after the first
+   * call that found such peers, returns an empty list.
    */
   unheard(): readonly Uid[] {
     const members = this.#members;
@@ -100,19 +96,13 @@ export class FullMessenger extends UdpMessenger {
       (uid) => uid !== this.#uid && !this.#peerVersions.has(uid),
     );
     if (silentPeers.length === 0) return [];
-    this.#firstProbeAtMs ??= performance.now();
-    if (performance.now() > this.#firstProbeAtMs + PROBE_TIMEOUT_MS) return [];
-    for (const uid of silentPeers) this.transport.send(uid, SHORT_PROBE);
+    this.#firstAskedAtMs ??= performance.now();
+    if (performance.now() > this.#firstAskedAtMs + ANSWER_TIMEOUT_MS) return [];
     return silentPeers;
   }
 
-  protected override recordSender(peer: Uid | null, body: Uint8Array): void {
-    super.recordSender(peer, body);
-    if (peer !== null) this.#peerVersions.set(peer, protocolVersionOf(body));
-  }
-
-  protected override recordFragmentOrProbe(peer: Uid): void {
-    if (!this.#peerVersions.has(peer)) this.#peerVersions.set(peer, FIRST_VERSION_WITH_FRAGMENTS);
+  protected override recordProtocolVersion(peer: Uid, version: number): void {
+    this.#peerVersions.set(peer, version);
   }
 
   protected override beforeDatagram(): void {

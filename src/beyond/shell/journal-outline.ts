@@ -10,8 +10,8 @@
  */
 import { isRecord } from '../../checks/shapes.ts';
 import type { ServerState } from '../../state.ts';
-import { applyJournalEntry, type JournalEntry, replayUpToGap } from '../store/journal.ts';
-import type { JournalSource, RecordChange } from '../store/journal-lines.ts';
+import { applyJournalEntry, replayUpToGap } from '../store/journal.ts';
+import type { JournalEntry, JournalSource, RecordChange } from '../store/journal-lines.ts';
 
 /**
  * How many parts of each snapshot an outline keeps. `isLeaderlessStateAhead` reads the set of

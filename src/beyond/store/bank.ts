@@ -1,5 +1,4 @@
 /** A small bank: a second example of the `StateMachine` interface, besides the key-value store. */
-import { addOldMachineNames } from '../../exports/legacy/store/state-machine.ts';
 import {
   IncrementalDigest,
   matchSyntax,
@@ -137,7 +136,6 @@ export class Bank implements StateMachine {
     return 'ok';
   }
 }
-addOldMachineNames(Bank);
 
 function isBalance(entry: unknown): entry is [string, number] {
   if (!Array.isArray(entry) || entry.length !== 2) return false;

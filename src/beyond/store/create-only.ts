@@ -7,9 +7,7 @@
  * Otherwise it refuses the request. That refusal is provisional, so the sender then records its
  * loss in the chain, with a *losing command* under the same request id.
  *
- * The chain thus contains only ordinary commands, which every release applies in the same way. A
- * new command would make an older server diverge, and no server knows the release of a peer that is
- * down.
+ * The chain thus contains only ordinary commands.
  */
 import { type ClientLink, isUpdate } from '../../chain.ts';
 import { MAX_LOCKS } from './locks.ts';

@@ -1,6 +1,7 @@
 /** The rules for membership changes, as pure functions. */
 
 import type { Uid } from '../../composable-paxos.ts';
+import { newNameFor } from '../../trouble/new-name.ts';
 import type { Member, MembersLink, Roster } from './members-link.ts';
 import {
   type ChangeMessage,
@@ -10,7 +11,6 @@ import {
   type MembersChange,
 } from './messages.ts';
 import { STORE_REASON } from './reasons.ts';
-import { newNameFor } from './server-names.ts';
 
 type MemberState = Pick<MembersLink, 'members' | 'used'>;
 

@@ -1,5 +1,5 @@
 /** The query table of the key-value store, and the code that parses and answers queries. */
-import type { Refusal } from '../../update-queue.ts';
+import type { Refusal } from '../../contracts.ts';
 import { argumentConflictKeys, type KeyValueState } from './commands.ts';
 import { matchSyntax, parseSafeInteger, quoteWord, type Syntax } from './state-machine.ts';
 

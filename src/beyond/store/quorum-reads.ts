@@ -35,7 +35,7 @@
  */
 
 import type { LinkId, RequestId } from '../../chain.ts';
-import { REQUEST_EXPIRY_MS } from '../../client/answers.ts';
+import { REQUEST_EXPIRY_MS } from '../../client/requests.ts';
 import { noteSender } from '../../client/status.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientAddress } from '../../environment.ts';

@@ -1,8 +1,6 @@
 /** The numbers in server names. */
 import type { Uid } from '../../composable-paxos.ts';
 
-export { newNameFor } from '../../trouble/new-name.ts';
-
 /**
  * Returns a number above those of all used names, and at least 2. A name is a letter with an
  * optional number, such as D2. A bare D counts as D1.

@@ -27,16 +27,6 @@ export interface TransactionPart {
   readonly isChange: boolean;
 }
 
-/**
- * Parses a transaction into its parts. An invalid part becomes null. Returns null if the line is
- * not a transaction.
- */
-export function parseTransaction(line: string): readonly (TransactionPart | null)[] | null {
-  if (!line.startsWith('all ')) return null;
-  // A line with bad quoting is treated as a transaction with one empty, and thus invalid, part.
-  return parseTransactionParts((splitWords(line) ?? ['all', '']).slice(1));
-}
-
 /** Parses the arguments of `all` into parts. An invalid part becomes null. */
 export function parseTransactionParts(
   texts: readonly string[],

@@ -105,11 +105,6 @@ export function findRegisterContradiction(
   return new Sweep(history, source, budget).run();
 }
 
-/** Like `findContradiction`, but the sentence leaves out the times of the operations. */
-export function findUntimedContradiction(history: readonly Operation[]): string | null {
-  return findContradiction(history, 'story');
-}
-
 /** A change of the register, forced by the return of `forcedBy` (null for the initial value). */
 interface RegisterChange {
   readonly value: string | null;

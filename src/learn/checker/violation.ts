@@ -1,9 +1,9 @@
 /** Formats a violation of an invariant: its number, name and sentence, and where it happened. */
 
-import { formatId } from '../../trace/event-text.ts';
 import { instanceOf } from '../../trace/fold.ts';
 import { formatTime } from '../../trace/line.ts';
 import { shorten } from '../../trace/printable.ts';
+import { formatId } from '../../wire/text-providers.ts';
 import { INVARIANTS, invariantName, sentenceOf } from './invariants/all.ts';
 import type { Violation } from './invariants/checker.ts';
 import { INVARIANT } from './invariants/numbers.ts';

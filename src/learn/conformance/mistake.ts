@@ -15,7 +15,6 @@ export const RULE_DOC_PATHS = {
   chain: 'src/docs/wire-protocol.adoc#chain',
   digest: 'src/docs/wire-protocol.adoc#digest',
   datagrams: 'src/docs/wire-protocol.adoc#datagrams',
-  binary: 'src/docs/wire-protocol.adoc#binary',
   program: 'src/docs/tutorial/build-it.adoc#program',
 } as const;
 

@@ -9,7 +9,8 @@ import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import type { ProposalId, Uid } from '../../composable-paxos.ts';
 import type { Promised } from '../../messages.ts';
 import { isImplausibleReason, isLeaseOrVoteReason } from '../../reasons.ts';
-import { formatFailure, formatId, type LineText } from '../../trace/event-text.ts';
+import { formatFailure } from '../../trace/event-text.ts';
+import { formatId, type LineText } from '../../wire/text-providers.ts';
 import type { Turn } from './turns.ts';
 
 /**

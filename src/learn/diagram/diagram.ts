@@ -13,10 +13,10 @@
 import type { TraceEvent } from '../../beyond/trace/events.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
-import { formatId, type LineText } from '../../trace/event-text.ts';
 import { findResumedStates } from '../../trace/fold.ts';
 import { isHeartbeat } from '../../trace/heartbeats.ts';
 import { isPeriodic } from '../../trace/message-text.ts';
+import { formatId, type LineText } from '../../wire/text-providers.ts';
 import { invariantName } from '../checker/invariants/all.ts';
 import { Invariants, type Violation } from '../checker/invariants/checker.ts';
 import { type Caption, CaptionWriter, isRefusal } from './captions.ts';
@@ -392,11 +392,6 @@ function believesItIsMaster({ events }: Turn, beliefs: MasterBeliefs): boolean |
 function violationCaption({ invariant }: Violation): Caption {
   const words = { before: `VIOLATES ${invariant}: ${invariantName(invariant)}` };
   return { icon: null, words, mood: 'alarm' };
-}
-
-/** Returns the name of an invariant. Number 0 means that a server stopped with an error. */
-export function invariantNameOf(invariant: number): string {
-  return invariantName(invariant);
 }
 
 /** Returns false for heartbeats, and for catch-up polls that get no answer: both are clutter. */

@@ -12,7 +12,8 @@
 import type { Uid } from '../../composable-paxos.ts';
 import type { Caption, CaptionEmphasis, Icon } from './captions.ts';
 import type { Arrow, Diagram, Row } from './diagram.ts';
-import { fitLabel, formatLabel, measureText, type TextStyle } from './text.ts';
+import { fitLabel, formatLabel } from './text.ts';
+import { measureText, type TextStyle } from './text-width.ts';
 
 export interface Lane {
   readonly uid: Uid;

@@ -18,7 +18,7 @@ import {
   type SvgPart,
   stripeFill,
 } from './svg.ts';
-import { measureText } from './text.ts';
+import { measureText } from './text-width.ts';
 
 const FONT_SIZE_PX = 10.5;
 /** The length of a sample line in the legend. */

@@ -6,7 +6,7 @@
  * A *live* page follows a running cluster, and shows only its latest rows.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import { formatId } from '../../trace/event-text.ts';
+import { formatId } from '../../wire/text-providers.ts';
 import { invariantName } from '../checker/invariants/all.ts';
 import type { Violation } from '../checker/invariants/checker.ts';
 import {

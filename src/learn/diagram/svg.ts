@@ -6,7 +6,7 @@
  * is the colour of the server that made the proposal.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import type { LineText } from '../../trace/event-text.ts';
+import type { LineText } from '../../wire/text-providers.ts';
 import type { Icon } from './captions.ts';
 import type { Arrow, Diagram, RoleSpan, Row } from './diagram.ts';
 import { arrowKindOf } from './filter.ts';
@@ -21,7 +21,8 @@ import {
   timeColumnHeading,
 } from './layout.ts';
 import type { Palette } from './palette.ts';
-import { escapeXml, fitLine, formatLabel, hasKnownWidth, measureText } from './text.ts';
+import { escapeXml, fitLine, formatLabel } from './text.ts';
+import { hasKnownWidth, measureText } from './text-width.ts';
 
 /** A part of a picture: its elements, and how high it is. */
 export interface SvgPart {

@@ -4,11 +4,10 @@
  * A *label* is the `LineText` of an arrow or an event.
  */
 
-import { formatValue, type LineText } from '../../trace/event-text.ts';
+import { formatValue } from '../../trace/event-text.ts';
 import { printable, shorten } from '../../trace/printable.ts';
+import type { LineText } from '../../wire/text-providers.ts';
 import { measureText, type TextStyle } from './text-width.ts';
-
-export { hasKnownWidth, measureText, type TextStyle } from './text-width.ts';
 
 export const FONT_FAMILY = "'DejaVu Sans', Verdana, 'Bitstream Vera Sans', sans-serif";
 

@@ -4,7 +4,7 @@
  * crash after which no value can be chosen.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import { formatId } from '../../trace/line-content.ts';
+import { formatId } from '../../wire/text-providers.ts';
 import {
   type AcceptorMemory,
   type ClusterModel,
@@ -131,24 +131,6 @@ function promiseLine(
       : `I have accepted "${accepted.value}" under ${formatIdNumber(model, accepted.id)}`;
   const direction = uid === proposer ? '·' : formatRecipients([proposer]);
   return { uid, direction, verb: 'promise', id, words: `yes: ${acceptedText}` };
-}
-
-/** Explains why the other servers cannot finish without the one that is down. */
-export function explainLivenessFailure(counterexample: Counterexample, crashedServer: Uid): string {
-  const { up, id, promisedBy, value, acceptedBy } = simulateFinalAttempt(
-    counterexample,
-    crashedServer,
-  );
-  const { acceptQuorum } = counterexample.world;
-  const survivorsText = `${formatNameList(up)} are left`;
-  if (acceptQuorum > up.length) return `${survivorsText}, and ${acceptQuorum} must say yes.`;
-  const agreeing = value === null ? promisedBy : acceptedBy;
-  const refusing = up.filter((uid) => !agreeing.includes(uid));
-  const refuserNames = refusing.map((uid) => (uid === id.uid ? `${uid} itself` : uid));
-  const attemptText = value === null ? 'asks again' : `proposes "${value}"`;
-  const verb = refuserNames.length === 1 ? 'says' : 'say';
-  const refusal = `${formatNameList(refuserNames)} ${verb} no`;
-  return `${survivorsText}. ${id.uid} ${attemptText}, but ${refusal}.`;
 }
 
 /** Returns the lines of the extra round in which the surviving servers fail to choose a value. */

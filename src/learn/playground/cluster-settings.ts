@@ -3,7 +3,7 @@
  * broken on purpose.
  */
 import { findBug } from '../simulation/broken/all.ts';
-import type { Bug } from '../simulation/broken/layers.ts';
+import type { Bug } from '../simulation/broken/bug.ts';
 import type { ScriptItem } from './script.ts';
 
 /** A cluster's configuration. */

@@ -8,7 +8,7 @@ import { formatDependencies } from '../../beyond/leaderless/terminal-text.ts';
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Message } from '../../messages.ts';
-import { formatId } from '../../trace/event-text.ts';
+import { formatId } from '../../wire/text-providers.ts';
 import type { InFlightMessage } from './cluster-snapshot.ts';
 import { formatShortValue, withCurlyQuotes } from './labels.ts';
 import type { SceneMessage } from './scene.ts';

@@ -21,8 +21,6 @@
 import { compressText, decompressText } from './compression.ts';
 import { MAX_STORY_COMMANDS } from './script.ts';
 
-export { compressText } from './compression.ts';
-
 /** A parsed URL fragment that opens the expert view. */
 export type ExpertRoute =
   | { readonly kind: 'story'; readonly text: string }

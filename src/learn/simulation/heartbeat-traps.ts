@@ -18,7 +18,7 @@ import { currentMembers } from './members-clients.ts';
 import type { Nemesis } from './nemesis.ts';
 import type { Datagram } from './network.ts';
 import { Random } from './random.ts';
-import type { Schedule } from './schedule.ts';
+import type { Schedule } from './schedule/actions.ts';
 
 /** The probability that a granted heartbeat sets a trap: about one in five seconds. */
 const TRAP_PROBABILITY = 0.02;

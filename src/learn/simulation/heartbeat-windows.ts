@@ -8,7 +8,8 @@ import {
 import type { Constructor } from '../../replicated-value.ts';
 import type { ReplicaClass } from './machine.ts';
 import { Random } from './random.ts';
-import { isPermanentFault, isSlow, type Schedule } from './schedule.ts';
+import { isPermanentFault, type Schedule } from './schedule/actions.ts';
+import { isSlow } from './schedule/phases.ts';
 
 const MIXED_WINDOWS_MS = [MIN_WINDOW_MS, DEFAULT_WINDOW_MS, 2_000, 5_000, MAX_WINDOW_MS];
 

@@ -17,13 +17,8 @@
  * server that starts gets its state by parsing the bytes.
  */
 
-import {
-  Journal,
-  type JournalPiece,
-  type JournalWrite,
-  NEWLINE,
-  readJournalEntries,
-} from '../../beyond/store/journal.ts';
+import { Journal, type JournalPiece, type JournalWrite } from '../../beyond/store/journal.ts';
+import { NEWLINE, readJournalEntries } from '../../beyond/store/journal-lines.ts';
 import type { DiskLoss } from '../../beyond/trace/events.ts';
 import { isError } from '../../checks/built-ins.ts';
 import type { ServerState } from '../../state.ts';

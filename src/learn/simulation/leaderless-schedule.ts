@@ -18,18 +18,17 @@
  *      late replies about instances that the snapshot has replaced.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import { FAULT } from './fault-names.ts';
+import { FAULT, type Fault } from './fault-names.ts';
 import { Random } from './random.ts';
 import {
   type Action,
   changeNetworkConditions,
-  type Fault,
-  generateSchedule,
   immediateCrash,
   isClientOperation,
-  isProbeAction,
   type Schedule,
-} from './schedule.ts';
+} from './schedule/actions.ts';
+import { isProbeAction } from './schedule/load.ts';
+import { generateSchedule } from './schedule.ts';
 
 /** Faults that do not apply: this mode has no master, no leases, and no recovery of a lost disk. */
 export const FAULTS_NOT_IN_EPAXOS: readonly Fault[] = [

@@ -1,14 +1,10 @@
 /** Schedules that combine membership changes with the other faults. */
 
-import { FAULT } from './fault-names.ts';
+import { FAULT, type Fault } from './fault-names.ts';
 import { Random } from './random.ts';
-import {
-  type Action,
-  type Fault,
-  generateSchedule,
-  isProbeAction,
-  type Schedule,
-} from './schedule.ts';
+import type { Action, Schedule } from './schedule/actions.ts';
+import { isProbeAction } from './schedule/load.ts';
+import { generateSchedule } from './schedule.ts';
 
 /** The number of servers that have no vote at first, but can become members. */
 const SPARE_SERVERS = 4;

@@ -18,7 +18,6 @@ import {
 } from './pane-data.ts';
 import { ProjectFiles } from './project-files.ts';
 import { SCRIPT, STYLE_SHEET } from './render/layout.ts';
-import { listMovedPages } from './render/redirects.ts';
 import { Site, wrapAsDataScript } from './site.ts';
 import {
   BREAK_SCRIPTS,
@@ -56,9 +55,6 @@ export async function buildSite(
   for (const { path, images } of pages) {
     output.set(sitePathOf(path), await site.pageHtml(path));
     for (const image of images) output.set(sitePathOf(image), files.readBytes(image));
-  }
-  for (const path of listMovedPages(files)) {
-    output.set(sitePathOf(path), await site.movedPageHtml(path));
   }
   output.set(SOURCE_PAGE, await site.sourcePageHtml());
   output.set(SEARCH_SCRIPT, wrapAsDataScript(await site.searchIndex()));

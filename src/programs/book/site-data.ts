@@ -52,13 +52,6 @@ export interface BreakData {
   readonly run: StoryData;
 }
 
-/** Where a page and its sections have moved. The URLs are relative to the page. */
-export interface Redirects {
-  /** The URL for every fragment that `anchors` does not list, or null if the page has stayed. */
-  readonly page: string | null;
-  readonly anchors: readonly (readonly [anchor: string, url: string])[];
-}
-
 /** A section of a page, or the header comment of a source file. */
 export interface SearchEntry {
   /** The URL, relative to the site's root. */

@@ -6,7 +6,6 @@ import { isPage, isStory, type ProjectFiles } from './project-files.ts';
 import { textOf } from './render/html.ts';
 import { type LayoutOptions, renderLayout } from './render/layout.ts';
 import { README, readNavigation } from './render/navigation.ts';
-import { MOVED_PAGE_TITLE, renderMovedPage } from './render/redirects.ts';
 import { hasAnchor, type RenderedPage, renderPage } from './render/render-page.ts';
 import { indexPage, indexSource } from './render/search-index.ts';
 import { renderSourceList, SOURCE_PAGE_TITLE } from './render/source-page.ts';
@@ -59,11 +58,6 @@ export class Site {
       return { id: section.id, title: textOf(section.title ?? '') };
     });
     return this.#withLayout({ path, title, html, sections, hasCode: context.hasCode });
-  }
-
-  movedPageHtml(path: string): Promise<string> {
-    const html = renderMovedPage(path);
-    return this.#withLayout({ path, title: MOVED_PAGE_TITLE, html, sections: [], hasCode: false });
   }
 
   async sourcePageHtml(): Promise<string> {

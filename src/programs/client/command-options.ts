@@ -2,7 +2,7 @@
  * The options of `client.ts` that run a child command: while a lock is held, or when a key changes.
  */
 
-import { isKey, MAX_KEY_LENGTH } from '../../beyond/store/key-value.ts';
+import { isKey, MAX_KEY_LENGTH } from '../../beyond/store/commands.ts';
 import { isLockName, MAX_LOCK_MS } from '../../beyond/store/locks.ts';
 import { parseWholeNumber } from '../../shell/program.ts';
 import { UsageError } from '../../shell/runtime/failure.ts';

@@ -5,7 +5,8 @@
 import type { Command } from 'commander';
 import { UID } from '../../checks/shapes.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { loadCluster, normalizeUid, parseServerName } from '../../shell/config/cluster-file.ts';
+import { normalizeUid, parseServerName } from '../../shell/config/cluster.ts';
+import { loadCluster } from '../../shell/config/cluster-file.ts';
 import {
   type Correction,
   classifyArguments,

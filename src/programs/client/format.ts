@@ -15,9 +15,9 @@ import type { ChosenReply, MasterTermReport, ValueReply } from '../../client/mes
 import type { SessionRequest } from '../../client/session.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Reply } from '../../messages.ts';
-import { formatId } from '../../trace/line-content.ts';
 import { printable, shorten } from '../../trace/printable.ts';
 import { wrapColumns } from '../../trace/wrap-columns.ts';
+import { formatId } from '../../wire/text-providers.ts';
 
 const VALUE_COLUMNS_IN_ERROR = 40;
 const VALUE_COLUMNS_IN_STATUS = 20;

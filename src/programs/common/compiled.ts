@@ -5,7 +5,7 @@ import { join, sep } from 'node:path';
 const PROJECT_ROOT = join(import.meta.dirname, '..', '..', '..');
 
 /** Mirrors the project's root, with a `.js` file in place of each source file of the programs. */
-export const COMPILED_DIRECTORY = join(PROJECT_ROOT, 'dist', 'compiled');
+export const COMPILED_DIRECTORY = join(PROJECT_ROOT, 'dist');
 
 /** The files that invite edits. `COMPILED_DIRECTORY` has a copy of each, as it was compiled. */
 export const EDITABLE_FILES = ['config.ts', 'server.ts'];

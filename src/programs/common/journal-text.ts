@@ -2,13 +2,14 @@
 
 import type { InstancePages, InstanceState } from '../../beyond/leaderless/instance.ts';
 import { isLeaderlessState } from '../../beyond/leaderless/instances.ts';
-import type { StateChange } from '../../beyond/store/journal.ts';
+import type { StateChange } from '../../beyond/store/journal-lines.ts';
 import type { Link } from '../../chain.ts';
 import { isRecord } from '../../checks/shapes.ts';
 import { type AcceptorState, compareProposalIds } from '../../composable-paxos.ts';
 import type { ServerState } from '../../state.ts';
-import { formatId, formatValue } from '../../trace/event-text.ts';
+import { formatValue } from '../../trace/event-text.ts';
 import { printable, shorten } from '../../trace/printable.ts';
+import { formatId } from '../../wire/text-providers.ts';
 
 const VALUE_COLUMNS = 30;
 /** A line that has more changes ends with the number of the others. */

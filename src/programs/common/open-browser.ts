@@ -45,17 +45,12 @@ function startFirstAvailable(
   }
 }
 
-/** Returns the first of `browserCommands`, or null if no browser should be opened. */
-export function browserCommand(url: string, desktop: Desktop): readonly string[] | null {
-  return browserCommands(url, desktop)[0] ?? null;
-}
-
 /**
  * Returns the commands that may open the URL, in the order in which to try them. The variable
  * `BROWSER` is `none`, or a list of programs, separated like `PATH`. An entry with `%s` is a
  * command line, in which `%s` stands for the URL. No shell is involved.
  */
-function browserCommands(url: string, desktop: Desktop): readonly (readonly string[])[] {
+export function browserCommands(url: string, desktop: Desktop): readonly (readonly string[])[] {
   const { isTerminal, platform, env } = desktop;
   const browsers = env['BROWSER'] ?? '';
   if (!isTerminal || browsers.toLowerCase() === 'none' || !/^https?:\/\//.test(url)) return [];

@@ -4,7 +4,7 @@ import type { Server } from 'node:http';
 import { type AddressInfo, isIP } from 'node:net';
 import type { Command } from 'commander';
 import { ConnectionLimit } from '../../beyond/http/connection-limit.ts';
-import { formatAddress, isWildcardAddress } from '../../shell/config/cluster-file.ts';
+import { formatAddress, isWildcardAddress } from '../../shell/config/cluster.ts';
 import { parseWholeNumber } from '../../shell/program.ts';
 import { describeError, Failure, UsageError } from '../../shell/runtime/failure.ts';
 import { LOOPBACK } from './free-port.ts';

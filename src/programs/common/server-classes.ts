@@ -3,15 +3,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Plugin } from 'esbuild';
 
-const START_OF_PROGRAM = /^if \(!simulator\.isImportingServer\)/m;
+const START_OF_PROGRAM = 'if (!simulator.isImportingServer)';
 
-/**
- * Returns the source of `server.ts` up to the statement that starts a server. Returns an empty
- * module if there is no such statement, as in version 1.3.
- */
+/** Returns the source of `server.ts` up to the statement that starts a server. */
 export function withoutProgram(source: string): string {
-  const start = source.search(START_OF_PROGRAM);
-  return start === -1 ? 'export {};\n' : source.slice(0, start);
+  const start = source.indexOf(`\n${START_OF_PROGRAM}`);
+  if (start !== -1) return source.slice(0, start + 1);
+  throw new Error(`server.ts must start its server below a line "${START_OF_PROGRAM} {"`);
 }
 
 /** Resolves `#server` to the `server.ts` in `root`, or to `source` in place of that file. */

@@ -31,12 +31,6 @@ const MAX_REMEMBERED_CLIENTS = 100;
 const MAX_VALUE_BYTES = 32_768;
 /** Only a master may use this proposal number, so our rounds start above it. */
 const RESERVED_NUMBER = 1;
-/**
- * A one-byte datagram, in which a peer with an empty disk asks if we know it from an earlier run.
- */
-const STORAGE_QUERY = 4;
-/** The reply "no". Without a reply, the peer waits half a second before it starts. */
-const STORAGE_REPLY_NO = Uint8Array.of(5, 0);
 const EMPTY_CHAIN_DIGEST = '5645545f';
 const EMPTY_CHAIN = {
   currentValue: null as string | null,
@@ -256,9 +250,8 @@ socket.on('message', (datagram, { address, port }) => {
   if (message?.type === 'propose' && isValidValue(message.value)) {
     queue.push({ update: message.value, id: `${me}-${randomBytes(4).toString('hex')}-1` });
     if (queue.length === 1) startRound();
-  } else if (from !== undefined) {
-    if (message?.cluster === servers.join(' ')) receive(from, message);
-    else if (datagram[0] === STORAGE_QUERY) socket.send(STORAGE_REPLY_NO, port, address);
+  } else if (from !== undefined && message?.cluster === servers.join(' ')) {
+    receive(from, message);
   }
 });
 process.stdout.on('error', () => {}); // a log that cannot be written must not stop the server

@@ -12,10 +12,6 @@ import select
 import socket
 import time
 
-# A server with an empty disk sends this byte to ask whether we know it from an earlier run.
-STORAGE_QUERY = bytes([4])
-# The reply "no". Without a reply, that server waits half a second before it starts.
-STORAGE_REPLY_NO = bytes([5, 0])
 EMPTY_CHAIN_DIGEST = "5645545f"
 BUFFER_BYTES = 65536
 
@@ -76,8 +72,6 @@ def read_datagram():
         datagram, source = udp.recvfrom(BUFFER_BYTES)
     except ConnectionResetError:
         return  # Windows reports here that an earlier datagram went to a closed port
-    if datagram[:1] == STORAGE_QUERY:
-        udp.sendto(STORAGE_REPLY_NO, source)
     try:
         message = json.loads(datagram.decode())
     except ValueError as error:

@@ -14,10 +14,6 @@ import { parseArgs } from 'node:util';
 // biome-ignore lint/suspicious/noExplicitAny: replace this with precise types as your server grows
 type Message = { type: string; [field: string]: any };
 
-/** A server with an empty disk sends this byte to ask whether we know it from an earlier run. */
-const STORAGE_QUERY = 4;
-/** The reply "no". Without a reply, that server waits half a second before it starts. */
-const STORAGE_REPLY_NO = Uint8Array.of(5, 0);
 const EMPTY_CHAIN_DIGEST = '5645545f';
 
 const { positionals, values } = parseArgs({
@@ -65,7 +61,6 @@ function endpointOf(uid: string): [port: number, host: string] {
 // macOS needs the larger buffer to send long values.
 const socket = createSocket({ type: 'udp4', sendBufferSize: 65_536 });
 socket.on('message', (datagram, { address, port }) => {
-  if (datagram[0] === STORAGE_QUERY) socket.send(STORAGE_REPLY_NO, port, address);
   let message: Message | null;
   try {
     message = JSON.parse(datagram.toString());

@@ -9,7 +9,7 @@ import { AsyncClient } from '../../beyond/shell/client/async-client.ts';
 import { ClientNetwork } from '../../beyond/shell/client/client-network.ts';
 import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { NO_AUTHENTICATION } from '../../shell/net/hmac-envelope.ts';
+import { NO_AUTHENTICATION } from '../../shell/net/envelope.ts';
 import { Failure } from '../../shell/runtime/failure.ts';
 import { compareLogFiles } from '../check/logs.ts';
 import { freePort, LOOPBACK } from '../common/free-port.ts';

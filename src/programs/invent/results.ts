@@ -48,11 +48,6 @@ export type ProtocolCheckResult = (IntermediateResult | FinalResult | ErrorResul
   readonly output?: readonly string[];
 };
 
-/** @deprecated Use `result.wrong`. */
-export function violationOf(result: CheckResult): string | null {
-  return result.wrong;
-}
-
 // The slots of the shared `Int32Array` in which the worker shows the watchdog what it is doing.
 
 /** Holds the index in `PROTOCOL_FUNCTIONS` of the running function, or `IDLE` or `LOADING`. */
@@ -68,15 +63,6 @@ export const SLOT_COUNT = 2;
 export const IDLE = -1;
 /** The activity while the user's file is being imported. */
 export const LOADING = -2;
-
-/** The five constants above under their former names, for backward compatibility. */
-export const PROGRESS = {
-  doing: ACTIVITY_SLOT,
-  calls: CALL_COUNT_SLOT,
-  length: SLOT_COUNT,
-  nothing: IDLE,
-  loading: LOADING,
-} as const;
 
 /** Returns the line where the user's file defines this function, or null if it is not found. */
 export function findDefinitionLine(

@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { renderPlaygroundHtml } from '../../learn/app/page-html.ts';
+import { compressText } from '../../learn/playground/compression.ts';
 import { checkLesson } from '../../learn/playground/lesson.ts';
 import type { NamedStory } from '../../learn/playground/page/expert-state.ts';
 import { formatScript, parseScript } from '../../learn/playground/script.ts';
-import { compressText } from '../../learn/playground/share.ts';
 import { build } from '../common/bundler.ts';
 import { listFiles } from '../common/list-files.ts';
 import { serverClassesPlugin } from '../common/server-classes.ts';

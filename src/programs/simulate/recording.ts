@@ -5,10 +5,11 @@ import type { Violation } from '../../learn/checker/invariants/checker.ts';
 import { buildDiagram } from '../../learn/diagram/diagram.ts';
 import type { Machine } from '../../learn/simulation/machine.ts';
 import { run, type Variant } from '../../learn/simulation/run.ts';
-import type { Schedule } from '../../learn/simulation/schedule.ts';
+import type { Schedule } from '../../learn/simulation/schedule/actions.ts';
 import { recordMasterStatus } from '../../learn/simulation/world.ts';
-import { ConsoleLines, NO_COLOURS } from '../../trace/console.ts';
+import { ConsoleLines } from '../../trace/console.ts';
 import { withoutHeartbeats } from '../../trace/heartbeats.ts';
+import { NO_COLOURS } from '../../trace/line.ts';
 import { writeDiagram } from '../common/write-diagram.ts';
 import { type OutputKind, writeOutput } from '../common/write-output.ts';
 

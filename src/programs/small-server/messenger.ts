@@ -10,7 +10,7 @@ import { printable } from '../../trace/printable.ts';
 import { decodeDatagram, isClientMessage, isPeerMessage } from '../../wire/datagrams.ts';
 
 /** We skip the binary datagrams of real servers, which begin with a byte up to this one. */
-const MAX_CONTROL_BYTE = 6;
+const MAX_CONTROL_BYTE = 3;
 
 export class SmallMessenger implements Messenger {
   readonly #cluster: Cluster;
@@ -44,7 +44,7 @@ export class SmallMessenger implements Messenger {
       const { host, port } = addressOf(this.#cluster, uid);
       return host === source.address && port === source.port;
     });
-    console.log(`←${(peer ?? 'cl').padEnd(2)} ${printable(String(bytes).trimEnd())}`);
+    console.log(`←${(peer ?? 'cl').padEnd(2)} ${printable(String(bytes))}`);
 
     const decoded = decodeDatagram(bytes, replica.uids, replica.cluster); // parses and validates
     if ('rejected' in decoded) return console.log(`·   ignored: ${decoded.rejected}`);

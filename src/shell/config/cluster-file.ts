@@ -11,8 +11,6 @@ import {
   withOrigin,
 } from './cluster.ts';
 
-export * from './cluster.ts';
-
 /** Reads the given cluster file, or uses `config.ts` if there is none. Throws a `UsageError`. */
 export function loadCluster(file: string | undefined): Cluster {
   return file === undefined ? loadDefaultCluster() : readClusterFile(file);

@@ -11,7 +11,8 @@ import type { Message } from '../../messages.ts';
 import { encodeDatagram } from '../../wire/datagrams.ts';
 import { type Address, formatAddress } from '../config/cluster.ts';
 import { describeError, errorCodeOf, Failure } from '../runtime/failure.ts';
-import { createEnvelope, type Envelope } from './hmac-envelope.ts';
+import type { Envelope } from './envelope.ts';
+import { createEnvelope } from './hmac-envelope.ts';
 import { formatOrigin, hintForNoAnswer } from './no-answer.ts';
 import { enlargeBuffers, openSocket } from './udp-socket.ts';
 

@@ -31,8 +31,6 @@
 import { createHmac, type KeyObject, randomBytes, timingSafeEqual } from 'node:crypto';
 import { type Envelope, NO_AUTHENTICATION, type OpenedDatagram } from './envelope.ts';
 
-export * from './envelope.ts';
-
 /**
  * Returns an envelope that authenticates with `key`, or `NO_AUTHENTICATION` if `key` is null. A
  * server passes its uid as `name`. A client omits it, and gets a unique random name.

@@ -7,8 +7,6 @@ import { shellQuote } from '../runtime/invocation.ts';
 import { decodeTextFile, hasByteOrderMark, readText } from '../runtime/text-file.ts';
 import { createSharedKey } from './envelope.ts';
 
-export { isLoopback } from '../config/cluster.ts';
-
 /** Maximum size of a key file. */
 const MAX_KEY_FILE_BYTES = 4_096;
 /** The permission bits of all users except the owner. */

@@ -57,8 +57,6 @@ export interface TransportOptions extends Omit<AddressBookOptions, 'now'>, Trans
    * then fragmented only if the operating system refuses to send it whole.
    */
   readonly isLoopbackOnly?: boolean;
-  /** Called when a peer sends a fragment or a probe, and so shows that it supports them. */
-  readonly heardParts?: (peer: Uid) => void;
 }
 
 /** The maximum number of clients for which fragmentation state is kept. The oldest is evicted. */
@@ -219,7 +217,6 @@ export class UdpTransport {
         : this.#peerFragmenter.receive(peer, body);
     if (answer !== null) this.answer(client, answer);
     if (whole !== null) return { ...arrival, body: whole };
-    if (peer !== null) this.#options.heardParts?.(peer);
     return null;
   }
 

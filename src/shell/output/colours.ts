@@ -5,7 +5,7 @@ import chalk, {
   type ForegroundColorName,
 } from 'chalk';
 import type { Uid } from '../../composable-paxos.ts';
-import type { ColourScheme } from '../../trace/console.ts';
+import type { ColourScheme } from '../../trace/line.ts';
 
 /** A server's colour: a bright shade for text, and a dark one as the background of its name. */
 interface Hue {

@@ -7,7 +7,7 @@
  */
 import { isatty } from 'node:tty';
 import type { Uid } from '../../composable-paxos.ts';
-import { NO_COLOURS, type TimeStyle } from '../../trace/console.ts';
+import { NO_COLOURS, type TimeStyle } from '../../trace/line.ts';
 import { RetransmissionFilter } from '../../trace/retransmissions.ts';
 import type { Sink } from '../runtime/turns.ts';
 import { createColourScheme } from './colours.ts';

@@ -5,9 +5,6 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { TextDecoder } from 'node:util';
 
-// For programs that import these from here.
-export { lineOfKey, parseJson } from './lenient-json.ts';
-
 const NEWLINE = 10;
 /** The default limit for a line: enough for a client's largest value, even if fully escaped. */
 const MAX_LINE_BYTES = 1 << 20;

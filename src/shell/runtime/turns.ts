@@ -6,8 +6,9 @@
 import { performance } from 'node:perf_hooks';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
+import type { ReplicaEvent } from '../../replica-events.ts';
 import { SteadyWallClock } from '../../time/steady-wall-clock.ts';
-import type { EnvironmentEvent, ReplicaEvent, TraceEvent } from '../../wire/events.ts';
+import type { EnvironmentEvent, TraceEvent } from '../../wire/events.ts';
 import { Alarm } from './alarm.ts';
 import { describeError } from './failure.ts';
 import { Throttle } from './throttle.ts';
@@ -40,7 +41,6 @@ export class Turns {
   readonly #pendingAlarms = new Set<Alarm>();
   #turnNumber = 0;
   #hasEnded = false;
-  #isHalted = false;
 
   /** `onFailure` is called at most once, and after that no turn runs. */
   constructor(server: Uid, sinks: readonly Sink[], onFailure: (error: unknown) => void) {
@@ -51,7 +51,7 @@ export class Turns {
 
   /** Runs `handler` as one turn. If it throws, the server ends. */
   run(handler: () => void): void {
-    if (this.#hasEnded || this.#isHalted) return;
+    if (this.#hasEnded) return;
     this.#turnNumber += 1;
     try {
       handler();
@@ -95,15 +95,6 @@ export class Turns {
       this.#throttles.get(event) ?? new Throttle(MAX_REPORTS_PER_SECOND, after, trace);
     this.#throttles.set(event, throttle);
     throttle.report(problem);
-  }
-
-  /**
-   * Stops running turns, without ending the server.
-   *
-   * @deprecated Use `fail` or `end`.
-   */
-  halt(): void {
-    this.#isHalted = true;
   }
 
   /** Ends the server after an unexpected error. */

@@ -38,7 +38,7 @@ export function checkNotReplaced(directory: StateDirectory, uid: Uid): void {
   throw new FatalStateError(`${path} has replaced the state file: ${advice}`);
 }
 
-/** Encodes the stub. A server that knows no stubs rejects its `uid`, and prints it. */
+/** Encodes the stub. Its `uid` is invalid, so that no program takes it for a state. */
 export function stubOf(uid: Uid): Buffer {
   const stub = { uid: `${uid} of a newer version`, see: `${uid}.journal` };
   return Buffer.from(`${JSON.stringify(stub)}\n`);

@@ -1,29 +1,19 @@
 /**
  * The file `<uid>.ids`, in which a server keeps its `IdRecord`. The marker holds a copy, so the
- * server can lose either file. The ids are not in the state file, because a field more there would
- * prevent a downgrade.
+ * server can lose either file.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import {
-  ANY_UID,
-  isBoolean,
-  isListOf,
-  isObjectOf,
-  isRecordByUid,
-  isStringMatching,
-  isUid,
-} from '../../checks/shapes.ts';
+import { ANY_UID, isBoolean, isListOf, isObjectOf, isUid } from '../../checks/shapes.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import {
   type IdRecord,
   type IdStorage,
   isNewerId,
   PLACEHOLDER_ID,
-  UNKNOWN_ID,
 } from '../../trouble/storage-ids.ts';
-import { STORAGE_ID } from '../../wire/storage-id-claims.ts';
+import { isStorageId, isStorageIds } from '../../wire/storage-id-claims.ts';
 import { describeError, Failure } from '../runtime/failure.ts';
 import { decodeTextFile } from '../runtime/text-file.ts';
 import type { GuardedFile } from './changed-files.ts';
@@ -34,11 +24,11 @@ import { removeFile } from './remove-file.ts';
 import { MARKER_TEXT, StateDirectory, withFileErrors } from './state-directory.ts';
 
 const isIdRecord = isObjectOf({
-  id: isStringMatching(new RegExp(`^${STORAGE_ID}$`)),
+  id: isStorageId,
   hasState: isBoolean,
   predatesId: isBoolean,
   olderPeers: isListOf(isUid),
-  peers: isRecordByUid(isStringMatching(new RegExp(`^(?:${STORAGE_ID}|${UNKNOWN_ID})$`))),
+  peers: isStorageIds,
 });
 
 /** The line of the marker that holds the copy. */
@@ -145,8 +135,8 @@ export class StorageIdFile implements IdStorage {
     this.#directory.close();
   }
 
-  /** Migrates a marker of release 1.1 or 1.2, which lists the peers that have saved a state. */
-  readLegacyPeers(): readonly Uid[] {
+  /** Reads a marker of release 1.1 or 1.2, which lists the peers that have saved a state. */
+  loadPeersWithoutId(): readonly Uid[] {
     const notes = this.#readMarker().matchAll(/^([A-Z][0-9]*) has voted$/gm);
     return Array.from(notes, ([, uid = '']) => uid);
   }

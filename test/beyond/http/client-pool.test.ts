@@ -3,10 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ClientPool } from '../../../src/beyond/http/client-pool.ts';
 import type { Reply } from '../../../src/messages.ts';
-import { toLegacyReply } from '../../../src/wire/legacy-replies.ts';
 
 const UIDS = ['A', 'B', 'C'];
-const HEALTHY = { heardMs: { A: 0 }, log: { usedBytes: 0 } };
+const HEALTHY = { heardMs: { A: 0 } };
 
 for (const [condition, fields, isCounted] of [
   ['has just heard from this server', {}, true],
@@ -24,12 +23,11 @@ for (const [condition, fields, isCounted] of [
         if (to === 'C') return; // it is down
         const ownFields = to === 'B' ? fields : {};
         const report = { ...message, type: 'status_report', ...HEALTHY, ...ownFields };
-        for (const reply of [report, toLegacyReply(report)]) pool.receive(to, reply as Reply);
+        pool.receive(to, report as unknown as Reply);
       },
     );
     let polls = 0;
     pool.ownServer = { uid: 'A', pollPeers: () => void polls++ };
-    // The second round of pings comes when a legacy report would count.
     assert.deepEqual([...(await pool.pingQuorum(250))], isCounted ? ['A', 'B'] : ['A']);
     assert.ok(polls > 0);
   });

@@ -369,8 +369,6 @@ suite('The HTTP key-value API', () => {
       // change.
       ['?limit=1&after=b!since=5', 5, ['b!'], 'b!!since=5'],
       ['?limit=1&after=b!%21since%3D5', 5, ['ba'], 'ba!since=5'],
-      // The cursor format of earlier releases.
-      ['?limit=1&after=b%01since=5', 5, ['b!'], 'b!!since=5'],
     ] as const) {
       const { json } = await server.request('GET', `/kv${query}`);
       const names = json.keys.map(({ key }: { key: string }) => key);
@@ -494,6 +492,8 @@ suite('when the HTTP server cannot complete a request,', () => {
       ['PUT /kv/b x', { 'request-id': '00000000000000cc-1-2' }, 201],
       ['PUT /kv/a cc', requestIdOf('cc'), /^503 .*read the key or lock, and use a new/],
     );
+    const { headers } = await server.request('PUT', '/kv/a', requestIdOf('cc'), 'cc');
+    assert.equal(headers['retry-after'], undefined, 'no retry can succeed');
   });
 
   test('a duplicate of a request in flight has an unknown outcome', async (t) => {

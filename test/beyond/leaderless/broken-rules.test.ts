@@ -16,7 +16,7 @@ const FIRST_SEED = 3;
 const LAST_SEED = 40;
 
 for (const brokenRule of quickSample(COMPACTION_BUGS, 4)) {
-  test(`EPaxos simulation detects an injected compaction bug: ${brokenRule.breaks}`, () => {
+  test(`EPaxos simulation detects an injected compaction bug: ${brokenRule.description}`, () => {
     for (let seed = FIRST_SEED; seed <= LAST_SEED; seed += 1) {
       const { violation } = run(generateLeaderlessSchedule(seed, 3, SECONDS), brokenRule);
       if (violation === null) continue;

@@ -20,7 +20,7 @@ for (const [name, expectedMessage] of [
   ['proposes-what-it-saw', /^two values are chosen in #1: first "set a A", and now a no-op$/],
 ] as const) {
   const bug = LEADERLESS_BUG_MIXINS.find((rule) => rule.name === name);
-  test(`the EPaxos model checker finds a short counterexample if ${bug?.breaks}`, () => {
+  test(`the EPaxos model checker finds a short counterexample if ${bug?.description}`, () => {
     const breaking = bug?.breaking;
     assert.ok(breaking !== undefined);
     const { violation } = exploreLeaderless({ keys: KEYS, recovered: RECOVERED, breaking });

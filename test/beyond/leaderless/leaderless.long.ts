@@ -25,7 +25,7 @@ const CRASH_SCENARIO = {
 
 for (const name of ['owner-goes-on', 'unsaved-choice', 'unsaved-answers']) {
   const bug = LEADERLESS_BUG_MIXINS.find((rule) => rule.name === name);
-  test(`the EPaxos model checker detects an injected bug after a crash: ${bug?.breaks}`, () => {
+  test(`the EPaxos model checker finds a bug after a crash: ${bug?.description}`, () => {
     const breaking = bug?.breaking;
     assert.ok(breaking !== undefined);
     assert.notEqual(exploreLeaderless({ ...CRASH_SCENARIO, breaking }).violation, null);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { RecoveryWindow } from '../../../src/beyond/leaderless/recovery-window.ts';
 import { LeaderlessReplica } from '../../../src/beyond/leaderless/replicas.ts';
-import { REQUEST_EXPIRY_MS } from '../../../src/client/answers.ts';
+import { REQUEST_EXPIRY_MS } from '../../../src/client/requests.ts';
 import type { PeerMessage } from '../../../src/messages.ts';
 import { MAX_WAITING } from '../../../src/waiting-links.ts';
 import { Cluster } from '../../support/leaderless-cluster.ts';

@@ -10,9 +10,10 @@ import { generateLeaderlessSchedule } from '../../../src/learn/simulation/leader
 import { run } from '../../../src/learn/simulation/run.ts';
 import type { World } from '../../../src/learn/simulation/world.ts';
 import type { Promised } from '../../../src/messages.ts';
-import { ConsoleLines, type LineParts, NO_COLOURS } from '../../../src/trace/console.ts';
-import { formatId } from '../../../src/trace/line-content.ts';
+import { ConsoleLines, type LineParts } from '../../../src/trace/console.ts';
+import { NO_COLOURS } from '../../../src/trace/line.ts';
 import { columnsOf } from '../../../src/trace/printable.ts';
+import { formatId } from '../../../src/wire/text-providers.ts';
 
 const SECONDS = 5;
 const MAX_SEEDS = 20;

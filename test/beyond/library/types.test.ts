@@ -92,7 +92,7 @@ test('Frozen forbids a change at any depth, and keeps tuples', () => {
   tree.span[0] = 0;
 });
 
-test('a program can implement ReplicatedNode with the members of version 1.4', async () => {
+test('a mock can implement ReplicatedNode with four members', async () => {
   const fake: ReplicatedNode<number, number, number> = {
     propose: async (by) => by,
     read: async () => 0,

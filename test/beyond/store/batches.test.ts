@@ -20,7 +20,8 @@ import {
 import { withKey } from '../../../src/beyond/store/sorted-map.ts';
 import { Store } from '../../../src/beyond/store/store.ts';
 import { type ClientLink, EMPTY_CHAIN, type Link, type RequestId } from '../../../src/chain.ts';
-import { ClientAnswers, REQUEST_EXPIRY_MS } from '../../../src/client/answers.ts';
+import { ClientAnswers } from '../../../src/client/answers.ts';
+import { REQUEST_EXPIRY_MS } from '../../../src/client/requests.ts';
 import { encodedBytes } from '../../../src/fields.ts';
 import type { ReplicaClass } from '../../../src/learn/simulation/machine.ts';
 import { Random } from '../../../src/learn/simulation/random.ts';

@@ -3,14 +3,11 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Fault } from '../../../src/learn/simulation/fault-names.ts';
 import { JOURNAL_SITUATIONS, JournalDisk } from '../../../src/learn/simulation/journal-disk.ts';
 import { run } from '../../../src/learn/simulation/run.ts';
-import {
-  type Action,
-  type Fault,
-  generateSchedule,
-  type Schedule,
-} from '../../../src/learn/simulation/schedule.ts';
+import type { Action, Schedule } from '../../../src/learn/simulation/schedule/actions.ts';
+import { generateSchedule } from '../../../src/learn/simulation/schedule.ts';
 import type { World } from '../../../src/learn/simulation/world.ts';
 
 const SECONDS = 60;

@@ -9,8 +9,8 @@ import {
   JOURNAL_LIMIT_BYTES,
   Journal,
   type JournalWrite,
-  readJournalEntries,
 } from '../../../src/beyond/store/journal.ts';
+import { readJournalEntries } from '../../../src/beyond/store/journal-lines.ts';
 import { LinkList } from '../../../src/beyond/store/link-list.ts';
 import { EMPTY_CHAIN } from '../../../src/chain.ts';
 import { UNTOUCHED } from '../../../src/composable-paxos.ts';

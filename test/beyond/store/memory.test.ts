@@ -9,7 +9,6 @@ import { Watch } from '../../../src/beyond/store/watch.ts';
 import type { RefusedReply } from '../../../src/client/messages.ts';
 import type { Environment } from '../../../src/environment.ts';
 import { formatStatusReport } from '../../../src/programs/client/format.ts';
-import { toLegacyReply } from '../../../src/wire/legacy-replies.ts';
 import { ReplicaHarness } from '../../support/replica-harness.ts';
 
 const MEMORY_BYTES = 8_000_000;
@@ -94,7 +93,7 @@ suite('A store at its memory limit', () => {
     }
   });
 
-  test('reports used and allowed bytes in its status, except in the legacy format', () => {
+  test('reports used and allowed bytes in its status', () => {
     const server = new LimitedServer(MEMORY_BYTES);
     server.request(`set k ${VALUE}€`);
     server.replica.receiveFromClient('client', {
@@ -105,8 +104,6 @@ suite('A store at its memory limit', () => {
     const { usedBytes, allowedBytes } = report.log ?? {};
     assert.deepEqual([usedBytes, allowedBytes], [entryBytes('k', `${VALUE}€`), MEMORY_BYTES / 8]);
     assert.match(formatStatusReport('A', report), /\n {2}memory +0\.1 of 1\.0 MB used\n/);
-    const { log } = toLegacyReply(report) as StatusReply;
-    assert.deepEqual(Object.keys(log ?? {}), ['firstKept', 'snapshotAt', 'digest', 'size']);
   });
 
   test('reserves memory for queued commands, and releases it when they are chosen', () => {

@@ -1,7 +1,7 @@
 /** Tests quorum reads: which replies count, and what a server replies to another one's read. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { REQUEST_EXPIRY_MS } from '../../../src/client/answers.ts';
+import { REQUEST_EXPIRY_MS } from '../../../src/client/requests.ts';
 import {
   SmallMasterStoreReplica,
   SmallStoreReplica,

@@ -2,8 +2,12 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { Bank } from '../../../src/beyond/store/bank.ts';
-import { COMMANDS, commandConflictKeys } from '../../../src/beyond/store/commands.ts';
-import { KeyValue, MAX_KEY_LENGTH, versionAfter } from '../../../src/beyond/store/key-value.ts';
+import {
+  COMMANDS,
+  commandConflictKeys,
+  MAX_KEY_LENGTH,
+} from '../../../src/beyond/store/commands.ts';
+import { KeyValue, versionAfter } from '../../../src/beyond/store/key-value.ts';
 import { Keys } from '../../../src/beyond/store/keys.ts';
 import { Locks } from '../../../src/beyond/store/locks.ts';
 import {

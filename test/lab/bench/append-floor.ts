@@ -12,11 +12,8 @@
 import { createSocket, type Socket } from 'node:dgram';
 import { fdatasyncSync, mkdirSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  type Address,
-  addressOf,
-  readClusterFile,
-} from '../../../src/shell/config/cluster-file.ts';
+import { type Address, addressOf } from '../../../src/shell/config/cluster.ts';
+import { readClusterFile } from '../../../src/shell/config/cluster-file.ts';
 import { runProgram } from '../../../src/shell/program.ts';
 
 /** The size limit of a datagram. */

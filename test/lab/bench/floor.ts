@@ -15,12 +15,8 @@ import type { RememberedRequest, UpdateWithRequestId } from '../../../src/chain.
 import type { RequestMessage } from '../../../src/client/messages.ts';
 import type { Accept, Accepted, Message } from '../../../src/messages.ts';
 import { LOOPBACK } from '../../../src/programs/common/free-port.ts';
-import {
-  type Address,
-  addressOf,
-  type Cluster,
-  readClusterFile,
-} from '../../../src/shell/config/cluster-file.ts';
+import { type Address, addressOf, type Cluster } from '../../../src/shell/config/cluster.ts';
+import { readClusterFile } from '../../../src/shell/config/cluster-file.ts';
 import { runProgram } from '../../../src/shell/program.ts';
 import { JsonStateFile } from '../../../src/shell/storage/json-state-file.ts';
 

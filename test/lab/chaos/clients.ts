@@ -24,8 +24,8 @@ import type {
   RegisterOperation,
   StoreWorkload,
 } from '../../../src/learn/simulation/store-clients.ts';
-import type { Cluster } from '../../../src/shell/config/cluster-file.ts';
-import { NO_AUTHENTICATION } from '../../../src/shell/net/hmac-envelope.ts';
+import type { Cluster } from '../../../src/shell/config/cluster.ts';
+import { NO_AUTHENTICATION } from '../../../src/shell/net/envelope.ts';
 
 /** Some clients time out before a failed server is back or a lost lease is over; others wait. */
 const MIN_TIMEOUT_MS = 300;

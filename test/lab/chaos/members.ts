@@ -10,7 +10,7 @@ import type { Membership } from '../../../src/beyond/store/members-link.ts';
 import type { AddressesByUid } from '../../../src/beyond/store/messages.ts';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import type { Random } from '../../../src/learn/simulation/random.ts';
-import { NO_AUTHENTICATION } from '../../../src/shell/net/hmac-envelope.ts';
+import { NO_AUTHENTICATION } from '../../../src/shell/net/envelope.ts';
 import { type ChaosCluster, type ChaosServer, waitUntil } from './cluster.ts';
 
 type ChangeKind = 'add' | 'remove' | 'replace';

@@ -3,12 +3,10 @@
  * faults that can be applied to real processes. Most faults run one after another; some overlap.
  */
 import type { Uid } from '../../../src/composable-paxos.ts';
+import type { Fault } from '../../../src/learn/simulation/fault-names.ts';
 import { Random } from '../../../src/learn/simulation/random.ts';
-import {
-  type Action,
-  type Fault,
-  generateSchedule,
-} from '../../../src/learn/simulation/schedule.ts';
+import type { Action } from '../../../src/learn/simulation/schedule/actions.ts';
+import { generateSchedule } from '../../../src/learn/simulation/schedule.ts';
 import { ELECTION_JITTER_MS } from '../../../src/master-strategy.ts';
 import type { NetworkFaults } from '../../../src/shell/net/udp-messenger.ts';
 

@@ -16,7 +16,6 @@ import { EMPTY_CHAIN } from '../../../src/chain.ts';
 import { Invariants } from '../../../src/learn/checker/invariants/checker.ts';
 import { run } from '../../../src/learn/simulation/run.ts';
 import { generateSchedule } from '../../../src/learn/simulation/schedule.ts';
-import { fileOfRelease, LAST_RELEASE } from '../../support/release-names.ts';
 import { readSourceFile } from '../../support/sources.ts';
 import { UIDS } from '../../support/trace-builder.ts';
 
@@ -35,7 +34,7 @@ function simulateEvents(leases: boolean, seed = 5): readonly TraceEvent[] {
 const EVENTS = [...simulateEvents(true), ...simulateEvents(false)];
 
 /** A line for each kind and form of event, from the last release in which the events changed. */
-const RELEASED_TRACE = fileOfRelease(LAST_RELEASE, 'every-event.ndjson');
+const RELEASED_TRACE = 'test/stored-data/1.15/every-event.ndjson';
 const RELEASED_EVENTS: readonly TraceEvent[] = readSourceFile(RELEASED_TRACE)
   .trim()
   .split('\n')

@@ -15,13 +15,8 @@ import {
   MAX_DIAGRAM_ROWS,
   renderSvg,
 } from '../../../src/learn/diagram/picture.ts';
-import {
-  fitLabel,
-  fitLine,
-  formatLabel,
-  measureText,
-  wrapToWidth,
-} from '../../../src/learn/diagram/text.ts';
+import { fitLabel, fitLine, formatLabel, wrapToWidth } from '../../../src/learn/diagram/text.ts';
+import { measureText } from '../../../src/learn/diagram/text-width.ts';
 import type { PeerMessage } from '../../../src/messages.ts';
 import { TraceStream } from '../../../src/programs/common/read-traces.ts';
 import { extractTimeRange } from '../../../src/programs/common/time-range.ts';

@@ -8,7 +8,7 @@ import {
   type Point,
   textStyleOf,
 } from '../../../src/learn/diagram/layout.ts';
-import { measureText } from '../../../src/learn/diagram/text.ts';
+import { measureText } from '../../../src/learn/diagram/text-width.ts';
 
 export function layOutAll(diagram: Diagram) {
   return layOut(diagram, { from: 1, to: diagram.rows.length });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import 'tsx'; // a reader writes TypeScript
 import { checkProtocolInWorker } from '../../../src/programs/invent/check-in-worker.ts';
-import { PROGRESS, type ProtocolCheckResult } from '../../../src/programs/invent/results.ts';
+import { type ProtocolCheckResult, SLOT_COUNT } from '../../../src/programs/invent/results.ts';
 import { TEMPLATE } from '../../../src/programs/invent/template.ts';
 import { checkFile } from '../../../src/programs/invent/worker.ts';
 import { editedTemplate, PAXOS } from '../../support/own-protocol.ts';
@@ -46,7 +46,7 @@ async function checkInWorker(
 async function checkInThread(t: TestContext, text: string): Promise<ProtocolCheckResult[]> {
   const reports: ProtocolCheckResult[] = [];
   const path = writeTempFile(t, text, 'my règles.mts');
-  await checkFile(path, new Int32Array(PROGRESS.length), (report) => reports.push(report));
+  await checkFile(path, new Int32Array(SLOT_COUNT), (report) => reports.push(report));
   return reports;
 }
 

@@ -92,7 +92,7 @@ suite('npm run invent gives no verdict, and names the cause, for', () => {
 });
 
 test('a protocol file created by version 1.2 still gets the same verdict', async (t) => {
-  const text = readFileSync(join(PROJECT, 'test/earlier/3fe5297/my-paxos.ts.txt'), 'utf8');
+  const text = readFileSync(join(PROJECT, 'test/stored-data/1.2/my-paxos.ts.txt'), 'utf8');
   assert.match(
     await checkText(t, text),
     /^✗ two rounds: "plum" is chosen, and then "pear"\n\n 1\./,

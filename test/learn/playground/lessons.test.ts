@@ -28,7 +28,7 @@ import { adviseOnWaits } from '../../lab/rewrite/waits.ts';
 import { projectUrl } from '../../support/project.ts';
 
 const DIRECTORY = projectUrl('test/stories/lessons/');
-const VERSION_1_DIRECTORY = projectUrl('test/earlier/b0a1f58/');
+const VERSION_1_DIRECTORY = projectUrl('test/stored-data/1.0/');
 const LESSONS = listFiles(DIRECTORY, '.txt').map((file) => {
   return {
     name: file.replace(/\.txt$/, ''),

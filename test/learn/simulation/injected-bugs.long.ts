@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ALL_BUGS } from '../../../src/learn/simulation/broken/all.ts';
+import { MAX_SEEDS_PER_BUG } from '../../../src/learn/simulation/broken/bug.ts';
 import { COMPACTION_BUGS } from '../../../src/learn/simulation/broken/compaction.ts';
-import { MAX_SEEDS_PER_BUG } from '../../../src/learn/simulation/broken/layers.ts';
 import { generateScheduleFor } from '../../../src/learn/simulation/generate-schedule.ts';
 import { minimise } from '../../../src/learn/simulation/minimise.ts';
 import { run } from '../../../src/learn/simulation/run.ts';
@@ -15,8 +15,8 @@ const MAX_SHRINK_RUNS = 100;
 const BUGS_TO_SHRINK = sample(ALL_BUGS, 5);
 
 for (const bug of ALL_BUGS.filter((rule) => !COMPACTION_BUGS.includes(rule))) {
-  const { name, breaks, invariants, servers, faults, leaderless, firstSeed = 1 } = bug;
-  test(`the simulator detects the injected bug "${name}": ${breaks}`, (t) => {
+  const { name, description, invariants, servers, faults, leaderless, firstSeed = 1 } = bug;
+  test(`the simulator detects the injected bug "${name}": ${description}`, (t) => {
     for (let seed = firstSeed; seed <= MAX_SEEDS_PER_BUG; seed += 1) {
       const schedule = generateScheduleFor(bug, seed, servers, SECONDS, faults);
       const { violation } = run(schedule, bug);

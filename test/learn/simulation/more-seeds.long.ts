@@ -6,7 +6,7 @@ import { flagsForKind } from '../../../src/beyond/shell/kind-flags.ts';
 import { findBug } from '../../../src/learn/simulation/broken/all.ts';
 import { generateScheduleFor } from '../../../src/learn/simulation/generate-schedule.ts';
 import { run } from '../../../src/learn/simulation/run.ts';
-import type { Schedule } from '../../../src/learn/simulation/schedule.ts';
+import type { Schedule } from '../../../src/learn/simulation/schedule/actions.ts';
 import { seeds } from '../../support/seeds.ts';
 
 const SECONDS = 60;

@@ -1,6 +1,6 @@
 /** Checks that long simulations of every kind of cluster are safe and cover every situation. */
 import { test } from 'node:test';
-import type { Fault } from '../../../src/learn/simulation/schedule.ts';
+import type { Fault } from '../../../src/learn/simulation/fault-names.ts';
 import {
   LEASE_SITUATIONS,
   SITUATIONS,

@@ -12,8 +12,8 @@ import { type Constructor, ReplicatedValue } from '../../../src/replicated-value
 import { BackoffResolution } from '../../../src/resolution-strategy.ts';
 import { Rejoin } from '../../../src/trouble/rejoin-strategy.ts';
 import { UpdateQueue } from '../../../src/update-queue.ts';
-import { NoShouting } from '../../earlier/b0a1f58/book/no-shouting.ts';
-import { Tally } from '../../earlier/b0a1f58/book/tally.ts';
+import { NoShouting } from '../../examples/no-shouting.ts';
+import { Tally } from '../../examples/tally.ts';
 import { ReplicaHarness } from '../../support/replica-harness.ts';
 
 /** A queue that shares no code with `UpdateQueue`: it holds one link, and refuses a second. */

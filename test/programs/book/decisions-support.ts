@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  type CodeLocation,
-  runStories,
-  type StoryLine,
-  type StoryRun,
-} from '../../../src/programs/book/stories/run-stories.ts';
+import type {
+  CodeLocation,
+  StoryLine,
+  StoryRun,
+} from '../../../src/programs/book/stories/results.ts';
+import { runStories } from '../../../src/programs/book/stories/run-stories.ts';
 import { PROJECT } from '../../support/project.ts';
 
 /** Runs stories, and fails the test if they cannot be run. */

@@ -6,7 +6,8 @@ import { before, suite, test } from 'node:test';
 import { executeStory } from '../../../src/learn/simulation/story/story.ts';
 import { readBreakData } from '../../../src/programs/book/pane-data.ts';
 import { ProjectFiles } from '../../../src/programs/book/project-files.ts';
-import { runStories, type StoryRun } from '../../../src/programs/book/stories/run-stories.ts';
+import type { StoryRun } from '../../../src/programs/book/stories/results.ts';
+import { runStories } from '../../../src/programs/book/stories/run-stories.ts';
 import { PROJECT } from '../../support/project.ts';
 import { describeFrame, outputLine, runsOf } from './decisions-support.ts';
 

@@ -1,14 +1,8 @@
-/** Tests of the built site's redirects, sidebar, search and print layout, for `site.long.ts`. */
+/** Tests of the built site's fragments, sidebar, search and print layout, for `site.long.ts`. */
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { Page } from 'playwright-core';
-import { textOf } from '../../../src/programs/book/render/html.ts';
-import type { Redirects } from '../../../src/programs/book/site-data.ts';
 import { findAccessibilityViolations } from '../../support/playground-page.ts';
-import { PROJECT } from '../../support/project.ts';
-import { releasesWith } from '../../support/release-names.ts';
 
 export type Open = (t: TestContext, url: string, viewport?: Viewport) => Promise<Page>;
 type Viewport = { width: number; height: number };
@@ -16,67 +10,14 @@ type Viewport = { width: number; height: number };
 export type UrlOf = (path: string) => string;
 
 const TUTORIAL = 'src/docs/tutorial';
-/** Every page of the sites that these releases build, and every anchor in their text. */
-const RELEASED_URLS = releasesWith('book-urls.txt').flatMap((release) =>
-  readFileSync(join(PROJECT, 'test/earlier', release, 'book-urls.txt'), 'utf8')
-    .trim()
-    .split('\n'),
-);
 
-const DELETED_SOURCES = ['source.html#test/examples/numbers.ts'];
-
-/** Follows the redirects of a built page, as its script does. */
-function resolveRedirects(url: URL): URL {
-  const [, json] = / data-redirects="([^"]*)"/.exec(readFileSync(url, 'utf8')) ?? [];
-  if (json === undefined) return url;
-  const { page, anchors } = JSON.parse(textOf(json)) as Redirects;
-  return new URL(new Map(anchors).get(url.hash.slice(1)) ?? (page ?? '') + url.hash, url);
-}
-
-export function testRedirects(open: Open, fileUrl: UrlOf): void {
-  test('every page and anchor of the released book leads to its place', async (t) => {
-    const isAlive = (path: string) => {
-      if (!existsSync(new URL(fileUrl(path)))) return false;
-      const url = resolveRedirects(new URL(fileUrl(path)));
-      const html = existsSync(url) ? readFileSync(url, 'utf8') : '';
-      return html.includes(url.hash === '' ? '<body' : ` id="${url.hash.slice(1)}"`);
-    };
-    const moved = RELEASED_URLS.filter((path) => !isAlive(path));
-    assert.deepEqual(
-      moved.filter((path) => !path.startsWith('source.html#')),
-      [],
-    );
-    // The page's script finds a moved file or folder by its name, and a deleted file's folder.
-    const page = await open(t, 'about:blank');
-    for (const path of moved) {
-      await page.goto('about:blank'); // a new fragment alone would not load the page again
-      await page.goto(fileUrl(path));
-      const target: string = await page.evaluate(`document.querySelector(':target')?.id ?? ''`);
-      const expected = DELETED_SOURCES.includes(path) ? dirname(path) : path;
-      assert.equal(basename(target), basename(expected), `${path} leads to "${target}"`);
-    }
-  });
-
-  test('old URLs redirect, and a link to a collapsed answer opens it', async (t) => {
-    const page = await open(t, fileUrl('source.html#src/earlier-folder/sync-strategy.ts:3'));
+export function testFragments(open: Open, fileUrl: UrlOf): void {
+  test('a URL opens the source file or the collapsed answer that it names', async (t) => {
+    const page = await open(t, fileUrl('source.html#src/sync-strategy.ts:3'));
     await page.waitForSelector('#book-file:text-is("src/sync-strategy.ts")');
-    await assertRedirects(page, fileUrl);
+    await page.goto(fileUrl(`${TUTORIAL}/chain.html#q%2Damnesia`));
+    await page.waitForSelector('details#q-amnesia[open]');
   });
-}
-
-export async function assertRedirects(page: Page, urlOf: UrlOf): Promise<void> {
-  const redirects = [
-    ['index.html#stays', `${TUTORIAL}/algorithm.html#stays`],
-    ['src/beyond/store/README.html', `${TUTORIAL}/store.html`],
-    ['src/learn/simulation/README.html?from=mail#explorer', `${TUTORIAL}/break-it.html#explorer`],
-    ['src/README.html', 'src/README.html'],
-    ['src/README.html#q%2Damnesia', `${TUTORIAL}/chain.html#q-amnesia`],
-  ] as const;
-  for (const [from, to] of redirects) {
-    await page.goto(urlOf(from), { waitUntil: 'commit' });
-    await page.waitForURL(urlOf(to));
-  }
-  await page.waitForSelector('details#q-amnesia[open]');
 }
 
 export function testNavigation(open: Open, fileUrl: UrlOf): void {

@@ -3,7 +3,7 @@ import type { TraceEvent } from '../../../src/beyond/trace/events.ts';
 import type { SceneMessage } from '../../../src/learn/playground/scene.ts';
 import { eventOf, type Line } from '../../../src/learn/simulation/story/output-line.ts';
 import type { Recording } from '../../../src/programs/book/stories/scenes.ts';
-import { formatId } from '../../../src/trace/event-text.ts';
+import { formatId } from '../../../src/wire/text-providers.ts';
 
 const ENDS_PROCESS = ['crash', 'fail', 'stop'];
 

@@ -47,7 +47,7 @@ export function testProgress(open: Open, fileUrl: UrlOf): void {
     const page = await open(t, fileUrl('index.html'));
     for (const [stored, current] of [
       ['clients.html', 'store.html'],
-      ['clients.html#a-read-is-never-stale', 'reads.html#through-the-chain'],
+      ['clients.html#a-read-is-never-stale', 'store.html'],
       ['questions.html#reading', 'questions.html#reading'],
     ]) {
       await page.evaluate(`localStorage['paxos-book-place'] = '${TUTORIAL}/${stored}'`);

@@ -46,8 +46,6 @@ interface PooledSession {
 }
 
 export class SessionPool {
-  /** @deprecated It has no effect: a write is sent even if its request id is in flight already. */
-  allowsDuplicates = true;
   protected readonly getVoters: () => readonly Uid[];
   protected readonly send: (to: Uid, message: ClientMessage) => void;
   protected readonly replyHandlers = new Map<RequestId, ReplyHandler>();

@@ -4,7 +4,8 @@
  * Each server's events show which command it executes *right after* which. Only these pairs are
  * compared, so the verdict holds even if the events of other servers or runs are missing.
  */
-import { conflictKeysOf, isBarrier } from '../../../beyond/leaderless/interference.ts';
+import { conflictKeysOf } from '../../../beyond/leaderless/interference.ts';
+import { isBarrier } from '../../../beyond/leaderless/links.ts';
 import type { EventOf, TraceEvent } from '../../../beyond/trace/events.ts';
 import type { RequestId } from '../../../chain.ts';
 import type { Uid } from '../../../composable-paxos.ts';

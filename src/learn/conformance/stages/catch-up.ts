@@ -8,7 +8,6 @@ import {
 } from '../../../chain.ts';
 import { MAX_VALUE_BYTES } from '../../../fields.ts';
 import type { Peers } from '../peers.ts';
-import { CONTROL_BYTES } from '../session.ts';
 import { CLIENT, sentByServer } from '../transcript.ts';
 import { clientId, FIG_LINK, linkId, PEAR_LINK, PLUM_LINK, requestId } from './links.ts';
 
@@ -165,11 +164,6 @@ async function expectSyncRequest(
 export async function ignoreStrayDatagrams(peers: Peers): Promise<void> {
   const { session } = peers;
   await peers.prepareUntilPromised('A');
-  session.sendBytes(
-    'B',
-    Uint8Array.of(CONTROL_BYTES.storageQuery),
-    'the byte 4, which is not JSON',
-  );
   await peers.sendAndWaitUntilRead(() => {
     session.sendBytes('A', FRAGMENT_PROBE, 'the byte 2 and eight zeros, which are not JSON');
     // Two message types that the server need not implement.

@@ -123,12 +123,6 @@ export class InventState {
     });
   }
 
-  /** Shows a notice until the next action. */
-  showNotice(notice: string): void {
-    this.notice = notice;
-    this.#onChange();
-  }
-
   /**
    * Moves through the replay under Paxos. Leaving it at either end returns to the list of
    * schedules.

@@ -1,9 +1,10 @@
 /** All deliberate bugs that a simulation or a story can enable by name. */
 import { describeKind, type Kind } from '../../../beyond/kinds.ts';
+import type { Bug } from './bug.ts';
 import { COMPACTION_BUGS } from './compaction.ts';
 import { HEARTBEAT_BUGS } from './heartbeats.ts';
 import { JOURNAL_BUGS } from './journals.ts';
-import { BASIC_SERVER_BUGS, type Bug } from './layers.ts';
+import { BASIC_SERVER_BUGS } from './layers.ts';
 import { LEADERLESS_BUGS } from './leaderless.ts';
 import { LOCK_BUGS } from './locks.ts';
 import { MEMBERSHIP_BUGS } from './members.ts';

@@ -1,10 +1,10 @@
 /** What a deliberate bug consists of, and how the files of this folder define theirs. */
 import type { Kind } from '../../../beyond/kinds.ts';
 import type { SkippableStep } from '../disk.ts';
+import type { Fault } from '../fault-names.ts';
 import type { ReplicaClass } from '../machine.ts';
 import { PlainReplica } from '../replicas.ts';
 import type { Variant } from '../run.ts';
-import type { Fault } from '../schedule.ts';
 
 /** The simulator needs fewer runs than this, each with its own seed, to detect a bug. */
 export const MAX_SEEDS_PER_BUG = 3_000;
@@ -13,7 +13,7 @@ export const MAX_SEEDS_PER_BUG = 3_000;
 export interface Bug extends Variant {
   readonly name: string;
   /** The description of the bug, in one sentence. */
-  readonly breaks: string;
+  readonly description: string;
   /** The bug must cause a violation of one of these invariants. */
   readonly invariants: readonly number[];
   /** The number of servers to simulate. */
@@ -27,11 +27,8 @@ export interface Bug extends Variant {
   readonly skippedSaveSteps: readonly SkippableStep[];
 }
 
-/**
- * The definition of a bug, whose name is its key in the table. `breaks` is an older synonym of
- * `description`.
- */
-type BugDefinition = Pick<Bug, 'invariants'> & Partial<Bug> & { readonly description?: string };
+/** The definition of a bug, whose name is its key in the table. */
+type BugDefinition = Pick<Bug, 'description' | 'invariants'> & Partial<Bug>;
 
 /** Whether a server with a journal can have this bug. A journal always has its checksums. */
 export function worksWithJournal({ skippedSaveSteps }: Bug): boolean {
@@ -52,15 +49,8 @@ export function defineBugs(
   const defaults = { leases: false, servers: 3, faults: null, skippedSaveSteps: [] };
   const featureFlags = Object.fromEntries(features.map((feature) => [feature, true]));
   return Object.entries(definitions).map(([name, definition]) => {
-    const { description = '', replicaClass = PlainReplica, ...settings } = definition;
-    const bug = {
-      ...defaults,
-      ...featureFlags,
-      name,
-      breaks: description,
-      ...settings,
-      replicaClass,
-    };
+    const { replicaClass = PlainReplica } = definition;
+    const bug = { ...defaults, ...featureFlags, name, ...definition, replicaClass };
     return { ...bug, broken: () => replicaClass };
   });
 }

@@ -17,9 +17,6 @@ import { PROGRESS_BUGS } from './layers/progress.ts';
 import { RARE_FAULT_BUGS } from './layers/rare-faults.ts';
 import { BROKEN_RULES, type Rules } from './roles.ts';
 
-export { BASIC_CLUSTER, type Bug, defineBugs, MAX_SEEDS_PER_BUG } from './bug.ts';
-export { NumberOneForAll } from './layers/leases.ts';
-
 /**
  * Returns a subclass of the correct replica that takes its proposer, acceptor, learner and
  * environment from `rules`.
@@ -48,10 +45,10 @@ const EXPOSED_BY: Readonly<Record<string, Partial<Bug>>> = {
 };
 
 const ROLE_BUGS = BROKEN_RULES.flatMap((rules) => {
-  const { name, breaks, inRuns } = rules;
+  const { name, description, inRuns } = rules;
   const invariants = [inRuns ?? rules.invariant];
   const replicaClass = withRules(PlainReplica, rules);
-  const definition = { description: breaks, invariants, replicaClass, ...EXPOSED_BY[name] };
+  const definition = { description, invariants, replicaClass, ...EXPOSED_BY[name] };
   return defineBugs(BASIC_CLUSTER, { [name]: definition });
 });
 

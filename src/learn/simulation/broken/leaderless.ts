@@ -48,7 +48,8 @@ class ForgetfulConflictIndex extends ConflictIndex {
 }
 
 /** A deliberate bug of leaderless servers, for both the simulator and the model checker. */
-export interface LeaderlessBug extends Pick<Bug, 'name' | 'breaks' | 'invariants' | 'firstSeed'> {
+export interface LeaderlessBug
+  extends Pick<Bug, 'name' | 'description' | 'invariants' | 'firstSeed'> {
   /** Adds the bug to a replica class. */
   readonly breaking: BugMixin;
   /** The faults that the simulator injects; by default, random ones. */
@@ -61,7 +62,7 @@ export interface LeaderlessBug extends Pick<Bug, 'name' | 'breaks' | 'invariants
 export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   {
     name: 'names-nothing',
-    breaks: 'a server reports no dependencies for a command',
+    description: 'a server reports no dependencies for a command',
     invariants: [INVARIANT.correctReplies, INVARIANT.sameExecutionOrder],
     breaking: withInstances(
       (Base) =>
@@ -77,7 +78,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   },
   {
     name: 'small-fast-quorum',
-    breaks: 'without a leader, any quorum counts as a fast quorum',
+    description: 'without a leader, any quorum counts as a fast quorum',
     invariants: [INVARIANT.stability, INVARIANT.sameExecutionOrder],
     servers: 5,
     breaking: withInstances(
@@ -92,7 +93,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   },
   {
     name: 'proposes-what-it-saw',
-    breaks: 'a server that recovers an instance proposes only its own pre-accept reply',
+    description: 'a server that recovers an instance proposes only its own pre-accept reply',
     invariants: [INVARIANT.stability, INVARIANT.correctReplies, INVARIANT.sameExecutionOrder],
     breaking: withInstances(
       (Base) =>
@@ -108,7 +109,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   },
   {
     name: 'forgets-accepted',
-    breaks: 'a promise reports the pre-accept reply, and not what was accepted since',
+    description: 'a promise reports the pre-accept reply, and not what was accepted since',
     invariants: [INVARIANT.agreement, INVARIANT.stability],
     breaking: withInstances(
       (Base) =>
@@ -130,7 +131,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   },
   {
     name: 'owner-goes-on',
-    breaks: 'an owner stays on the fast path after it has promised a higher proposal id',
+    description: 'an owner stays on the fast path after it has promised a higher proposal id',
     invariants: [INVARIANT.agreement, INVARIANT.stability, INVARIANT.promisesOnlyGrow],
     breaking: withInstances(
       (Base) =>
@@ -144,7 +145,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   },
   {
     name: 'forgets-carried-out',
-    breaks: 'a server omits dependencies that it has already executed',
+    description: 'a server omits dependencies that it has already executed',
     invariants: [INVARIANT.correctReplies, INVARIANT.sameExecutionOrder],
     breaking: (Base) =>
       class ForgetsCarriedOut extends Base {
@@ -153,7 +154,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   },
   {
     name: 'unsaved-choice',
-    breaks: 'an owner does not save what a fast quorum has chosen',
+    description: 'an owner does not save what a fast quorum has chosen',
     invariants: [
       INVARIANT.agreement,
       INVARIANT.stability,
@@ -169,7 +170,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   },
   {
     name: 'unsaved-answers',
-    breaks: 'pre-accept replies are not saved',
+    description: 'pre-accept replies are not saved',
     invariants: [
       INVARIANT.agreement,
       INVARIANT.stability,
@@ -186,7 +187,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   },
   {
     name: 'never-recovers',
-    breaks: 'no server recovers the instance of a dead owner',
+    description: 'no server recovers the instance of a dead owner',
     invariants: [INVARIANT.liveness],
     breaking: (Base) =>
       class NeverRecovers extends Base {
@@ -195,7 +196,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   },
   {
     name: 'believes-any-number',
-    breaks: 'without a leader, a proposal number is trusted, however high it is',
+    description: 'without a leader, a proposal number is trusted, however high it is',
     invariants: [INVARIANT.liveness],
     firstSeed: 97, // earlier seeds do not expose the bug
     faults: [FAULT.forgedMessages],

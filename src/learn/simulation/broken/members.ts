@@ -120,8 +120,8 @@ export const MEMBERSHIP_BUGS = defineBugs(['members'], {
     description: 'a server whose state may be stale refuses a change permanently',
     invariants: [INVARIANT.correctReplies],
     replicaClass: class RefusesWhileStale extends MembersReplica {
-      /** Refuses a change permanently, without first checking that this server is up to date. */
-      protected override refusePermanently(
+      /** Refuses a change without first checking that this server is up to date. */
+      protected override refuseAfterRead(
         client: ClientAddress,
         { requestId }: ChangeMessage,
         why: string,

@@ -36,7 +36,7 @@ export interface Rules {
 export interface BrokenRules extends Rules {
   readonly name: string;
   /** The description of the bug, in one sentence. */
-  readonly breaks: string;
+  readonly description: string;
   /** The number of the invariant whose violation the model checker reports. */
   readonly invariant: number;
   /**
@@ -129,13 +129,13 @@ export const BROKEN_RULES: readonly BrokenRules[] = [
   {
     ...withRoles({ acceptor: (restored) => new CarelessAcceptor(restored) }),
     name: 'careless-acceptor',
-    breaks: 'an acceptor accepts without checking what it has promised',
+    description: 'an acceptor accepts without checking what it has promised',
     invariant: INVARIANT.promisesOnlyGrow,
   },
   {
     ...withRoles({ acceptor: (restored) => new LaxAcceptor(restored) }),
     name: 'lax-acceptor',
-    breaks: 'accepting a value does not raise the promise',
+    description: 'accepting a value does not raise the promise',
     invariant: INVARIANT.promisesOnlyGrow,
   },
   {
@@ -143,7 +143,7 @@ export const BROKEN_RULES: readonly BrokenRules[] = [
       acceptor: (restored) => new Acceptor({ ...restored, promisedId: restored.acceptedId }),
     }),
     name: 'forgotten-promise',
-    breaks: 'after a crash an acceptor remembers what it accepted, but not what it promised',
+    description: 'after a crash an acceptor remembers what it accepted, but not what it promised',
     invariant: INVARIANT.promisesOnlyGrow,
   },
   {
@@ -151,34 +151,34 @@ export const BROKEN_RULES: readonly BrokenRules[] = [
       proposer: (uid, quorum, { promisedId }) => new HastyProposer(uid, quorum, promisedId),
     }),
     name: 'first-value',
-    breaks: 'a proposer adopts the first accepted value that it hears of, not the highest',
+    description: 'a proposer adopts the first accepted value that it hears of, not the highest',
     invariant: INVARIANT.agreement,
     inRuns: INVARIANT.adoptsAcceptedValue,
   },
   {
     ...withRoles({ proposer: (uid, _quorum, { promisedId }) => new Proposer(uid, 1, promisedId) }),
     name: 'quorum-of-one',
-    breaks: 'a proposer needs only its own promise',
+    description: 'a proposer needs only its own promise',
     invariant: INVARIANT.agreement,
     inRuns: INVARIANT.adoptsAcceptedValue,
   },
   {
     ...withRoles({ proposer: (uid, quorum) => new Proposer(uid, quorum, null) }),
     name: 'reused-id',
-    breaks: 'a restarted proposer forgets which proposal numbers it has already used',
+    description: 'a restarted proposer forgets which proposal numbers it has already used',
     invariant: INVARIANT.oneValuePerId,
   },
   {
     ...withRoles({ learner: (quorum) => new DoubleCountingLearner(quorum) }),
     name: 'double-count',
-    breaks: 'a learner counts an acceptor twice when its message arrives twice',
+    description: 'a learner counts an acceptor twice when its message arrives twice',
     invariant: INVARIANT.stability,
   },
   {
     ...CORRECT_RULES,
     environment: saveAfterSending,
     name: 'save-after-sending',
-    breaks: 'a server sends a message before it saves the state that the message reports',
+    description: 'a server sends a message before it saves the state that the message reports',
     invariant: INVARIANT.saveBeforeSend,
   },
 ];

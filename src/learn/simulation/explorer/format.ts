@@ -6,7 +6,8 @@
 import type { Link } from '../../../chain.ts';
 import type { AcceptedMessage, AcceptorState, ProposalId, Uid } from '../../../composable-paxos.ts';
 import type { InstanceMessage } from '../../../messages.ts';
-import { formatId, formatValue } from '../../../trace/event-text.ts';
+import { formatValue } from '../../../trace/event-text.ts';
+import { formatId } from '../../../wire/text-providers.ts';
 import type { Effect } from './server.ts';
 
 export const roundText = (uid: Uid) => `${uid} starts a round`;

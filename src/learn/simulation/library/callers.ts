@@ -14,7 +14,7 @@ import type { ClientMessage } from '../../../messages.ts';
 import { sessionIdOf } from '../clients.ts';
 import { hasQuorumOfAccurateClocks } from '../clock-assumptions.ts';
 import { Random } from '../random.ts';
-import type { Schedule } from '../schedule.ts';
+import type { Schedule } from '../schedule/actions.ts';
 import type { World } from '../world.ts';
 import type { AgreedOrder } from './agreed-order.ts';
 

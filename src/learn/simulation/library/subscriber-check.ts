@@ -3,7 +3,7 @@ import type { LocalState, NodeStatus } from '../../../beyond/library/api.ts';
 import type { NodeReplica } from '../../../beyond/library/replica.ts';
 import type { Uid } from '../../../composable-paxos.ts';
 import { FAULT } from '../fault-names.ts';
-import type { Schedule } from '../schedule.ts';
+import type { Schedule } from '../schedule/actions.ts';
 import type { World } from '../world.ts';
 import type { AgreedOrder } from './agreed-order.ts';
 

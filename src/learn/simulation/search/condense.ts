@@ -10,7 +10,7 @@ import { findContradiction } from '../../checker/register-history.ts';
 import { RELIABLE_NETWORK } from '../network.ts';
 import { Random } from '../random.ts';
 import { type Outcome, run, type Variant } from '../run.ts';
-import type { Action, Schedule } from '../schedule.ts';
+import type { Action, Schedule } from '../schedule/actions.ts';
 import type { Budget } from './attempt.ts';
 import type { ShowProgress } from './shorten.ts';
 

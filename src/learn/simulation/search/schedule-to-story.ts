@@ -13,7 +13,7 @@ import type { Uid } from '../../../composable-paxos.ts';
 import { hasLeaseLayer } from '../../checker/specification.ts';
 import { storyCommandsFor } from '../nemesis.ts';
 import { run, type Variant } from '../run.ts';
-import type { Schedule } from '../schedule.ts';
+import type { Schedule } from '../schedule/actions.ts';
 import { escapeStoryValue } from '../story/escaping.ts';
 import { ordinal } from '../story/grammar.ts';
 

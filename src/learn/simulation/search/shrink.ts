@@ -8,7 +8,7 @@ import type { Violation } from '../../checker/invariants/checker.ts';
 import { INVARIANT } from '../../checker/invariants/numbers.ts';
 import { minimise } from '../minimise.ts';
 import { run, type Variant } from '../run.ts';
-import type { Schedule } from '../schedule.ts';
+import type { Schedule } from '../schedule/actions.ts';
 import type { Budget } from './attempt.ts';
 import { condense } from './condense.ts';
 import { scheduleToCommands } from './schedule-to-story.ts';

@@ -11,8 +11,6 @@ import type { Consequence } from './consequence-types.ts';
 import { findDisagreement, findViolation } from './observed-harms.ts';
 import type { StoryResult } from './story.ts';
 
-export type { Consequence, HarmedServer } from './consequence-types.ts';
-
 /**
  * Returns the gravest consequence, or null if the run is correct or differs in another way. Without
  * `rerun`, the sentence says nothing about the time after the story.

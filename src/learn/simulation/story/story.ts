@@ -20,12 +20,11 @@ import { isError } from '../../../checks/built-ins.ts';
 import { abridge } from '../../../checks/mismatch.ts';
 import type { Violation } from '../../checker/invariants/checker.ts';
 import type { ReplicaClass } from '../machine.ts';
-import { type Line, StoryActions } from './actions.ts';
+import { StoryActions } from './actions.ts';
 import { GRAMMAR } from './grammar.ts';
+import type { Line } from './output-line.ts';
 import { hasTodaysEpaxosWords } from './recorded-output.ts';
 import { type ReplayedStep, replayStory } from './replay.ts';
-
-export type { Line } from './actions.ts';
 
 /** The usage and description of each command, for help texts. */
 export const COMMANDS: readonly (readonly [usage: string, description: string])[] = GRAMMAR.map(

@@ -1,8 +1,6 @@
 /// <reference lib="dom" />
 /** Remembers which chapters the reader has finished, and where to continue. */
 import { readStorage, writeStorage } from '../../../learn/playground/page/storage.ts';
-import { sitePathOf } from '../../../learn/playground/site-paths.ts';
-import { MOVED_CHAPTERS } from '../../common/moved-chapters.ts';
 import { h, selectAll, siteUrl } from './dom.ts';
 import { isReached } from './navigation.ts';
 
@@ -10,8 +8,8 @@ const PLACE_KEY = 'paxos-book-place';
 const FINISHED_KEY = 'paxos-book-finished';
 /** Selects the links to the chapters of the tutorial. Only they have a number. */
 const CHAPTER_LINKS = '#book-navigation a:has(.number)';
-/** Matches the page in a place, which is `PAGE` or `PAGE#ANCHOR`. */
-const PAGE_OF_PLACE = /^[^#]+/;
+/** The successor of each page that a stored bookmark may name, but that the book no longer has. */
+const MOVED_PAGES = new Map([['src/docs/tutorial/clients.html', 'src/docs/tutorial/store.html']]);
 
 export function setUpBookmark(): void {
   addEventListener('pageshow', markFinished);
@@ -76,13 +74,9 @@ function offerPlace(): void {
   document.querySelector('article h1')?.after(link);
 }
 
-/** Returns where a place is today. An earlier release may have stored it. */
+/** Returns where a stored place, `PAGE` or `PAGE#ANCHOR`, is today. */
 function currentPlaceOf(place: string): string {
-  const [page, anchor = ''] = place.split('#');
-  const [, moved] = Object.entries(MOVED_CHAPTERS).find(([old]) => sitePathOf(old) === page) ?? [];
-  if (moved === undefined) return place;
-  const target = moved.anchors[anchor] ?? place.replace(PAGE_OF_PLACE, moved.page);
-  return target.replace(PAGE_OF_PLACE, sitePathOf);
+  return MOVED_PAGES.get(place.replace(/#.*/, '')) ?? place;
 }
 
 function fileNameOf(link: HTMLElement): string {

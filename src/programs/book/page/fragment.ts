@@ -1,8 +1,8 @@
 /// <reference lib="dom" />
-/** Takes the reader to the place that the URL names, also if that place has moved. */
+/** Takes the reader to the place that the URL names. */
 import { PLAYGROUND_PAGE } from '../../../learn/playground/site-paths.ts';
-import { type Redirects, SOURCE_PAGE } from '../site-data.ts';
-import { closestTo, selectAll, siteUrl } from './dom.ts';
+import { SOURCE_PAGE } from '../site-data.ts';
+import { closestTo, siteUrl } from './dom.ts';
 import type { Pane } from './pane.ts';
 
 /**
@@ -13,24 +13,15 @@ const PLAYGROUND_FRAGMENT = /=|%(?:25)*3D|^(?:free|play|lessons|invent)$/i;
 
 const { dataset } = document.documentElement;
 
-/** Leaves a URL that has moved. Call this before the first paint. */
-export function followRedirects(): void {
+/** Passes a playground URL on from the front page. Call this before the first paint. */
+export function redirectToPlayground(): void {
+  if (dataset['page'] !== 'README.adoc') return;
   const redirect = () => {
-    const url = findRedirect();
-    if (url !== null) location.replace(url);
+    if (!PLAYGROUND_FRAGMENT.test(readFragment())) return;
+    location.replace(siteUrl(PLAYGROUND_PAGE) + location.hash);
   };
   redirect();
   addEventListener('hashchange', redirect);
-}
-
-function findRedirect(): string | null {
-  const fragment = readFragment();
-  if (dataset['page'] === 'README.adoc' && PLAYGROUND_FRAGMENT.test(fragment)) {
-    return siteUrl(PLAYGROUND_PAGE) + location.hash;
-  }
-  if (dataset['redirects'] === undefined) return null;
-  const { page, anchors } = JSON.parse(dataset['redirects']) as Redirects;
-  return new Map(anchors).get(fragment) ?? (page === null ? null : page + location.hash);
 }
 
 /** Opens the collapsed answer or the source file that the fragment names, whenever it changes. */
@@ -60,20 +51,6 @@ function openSource(pane: Pane): void {
   const element = document.getElementById(path);
   if (element?.localName === 'dt') pane.openFile(fragment);
   element?.scrollIntoView();
-  const moved = element === null ? findMovedSource(path) : undefined;
-  if (moved !== undefined) location.replace(`#${moved.id}${fragment.slice(path.length)}`);
-}
-
-/** Returns the only file or folder with the same name, or else the closest remaining folder. */
-function findMovedSource(path: string): HTMLElement | undefined {
-  const name = path.replace(/^.*\/(?=.)/, '');
-  const all = selectAll('.files > dt, article h2').filter(({ id }) => id.endsWith(`/${name}`));
-  // `test/` has the same folders as `src/`. Files have moved into it, but never out of it.
-  const [root] = path.split('/');
-  const staysInRoot = all.length > 1 || root === 'test';
-  const namesakes = staysInRoot ? all.filter(({ id }) => id.startsWith(`${root}/`)) : all;
-  if (namesakes.length === 1) return namesakes[0];
-  return selectAll('article h2').findLast(({ id }) => path.startsWith(id));
 }
 
 function readFragment(): string {

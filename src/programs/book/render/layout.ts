@@ -3,7 +3,6 @@ import { PLAYGROUND_PAGE, sitePathOf } from '../../../learn/playground/site-path
 import { SOURCE_PAGE } from '../site-data.ts';
 import { attributes, escapeHtml, rootUrlOf } from './html.ts';
 import { type Chapter, createChapter } from './navigation.ts';
-import { redirectsOf } from './redirects.ts';
 import { SOURCE_PAGE_TITLE } from './source-page.ts';
 
 export const SCRIPT = 'book.js';
@@ -34,12 +33,10 @@ export interface LayoutOptions {
 export function renderLayout(options: LayoutOptions): string {
   const { path, title, bookTitle, html, hasCode, version } = options;
   const root = rootUrlOf(sitePathOf(path));
-  const redirects = redirectsOf(path);
   const settings = {
     'data-root': root,
     'data-page': path,
     'data-version': version,
-    'data-redirects': redirects && JSON.stringify(redirects),
   };
   return `<!doctype html>
 <html lang="en"${attributes({ ...settings, class: hasCode ? 'has-code' : null })}>

@@ -12,7 +12,7 @@ import type { NarratedLine } from '../../../learn/textbook/narrator.ts';
 import type { TextbookResult } from '../../../learn/textbook/story.ts';
 import { countSlots, drawSnapshot, showsHarm } from '../../../learn/textbook/story-grid.ts';
 import type { LineParts } from '../../../trace/console.ts';
-import { formatId } from '../../../trace/event-text.ts';
+import { formatId } from '../../../wire/text-providers.ts';
 import { topicOf } from './cause-rules.ts';
 import type { StoryLine } from './results.ts';
 

@@ -4,7 +4,7 @@
  * the arrival, but the useful call stack is that of the outcome.
  */
 import type { Stamp, TraceEvent } from '../../../beyond/trace/events.ts';
-import type { Line } from '../../../learn/simulation/story/story.ts';
+import type { Line } from '../../../learn/simulation/story/output-line.ts';
 import type { Message } from '../../../messages.ts';
 import { isOutcomeOf } from '../../../trace/console.ts';
 import type { CauseFinder } from './cause-finder.ts';

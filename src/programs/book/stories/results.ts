@@ -3,7 +3,7 @@
  * as JSON.
  */
 import type { Scene, SceneMessage } from '../../../learn/playground/scene.ts';
-import type { Consequence } from '../../../learn/simulation/story/consequence.ts';
+import type { Consequence } from '../../../learn/simulation/story/consequence-types.ts';
 import type { Grid } from '../../../learn/textbook/grid.ts';
 
 /** A line of source code. */

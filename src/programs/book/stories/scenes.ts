@@ -18,7 +18,8 @@ import { toSceneMessage } from '../../../learn/playground/message-labels.ts';
 import type { SceneMessage } from '../../../learn/playground/scene.ts';
 import { buildScene } from '../../../learn/playground/scene-of-run.ts';
 import { parseScript } from '../../../learn/playground/script.ts';
-import { type Line, StoryInterpreter } from '../../../learn/simulation/story/story.ts';
+import type { Line } from '../../../learn/simulation/story/output-line.ts';
+import { StoryInterpreter } from '../../../learn/simulation/story/story.ts';
 import { isOutcomeOf } from '../../../trace/console.ts';
 import type { Picture, RecordedScene } from './results.ts';
 

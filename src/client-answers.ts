@@ -1,2 +1,0 @@
-/** A second import path for `client/answers.ts`. */
-export * from './client/answers.ts';

@@ -1,2 +1,0 @@
-/** Gives replicas the old names of their members. Scripts in a checkout import this path. */
-export * from './legacy/hook-aliases.ts';

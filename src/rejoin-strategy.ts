@@ -1,2 +1,0 @@
-/** A second import path for `trouble/rejoin-strategy.ts`. */
-export * from './trouble/rejoin-strategy.ts';
