@@ -5,6 +5,6 @@ import type { Layer, MembersOf } from './layer.ts';
 
 /** The layer that answers clients' writes and reads. */
 export const ClientAnswers: Layer<Queue, ClientAnswersMembers> = layer.ClientAnswers;
-export type ClientAnswers = layer.ClientAnswers;
+export type ClientAnswers = ClientAnswersMembers;
 export interface ClientAnswersMembers
   extends MembersOf<typeof layer.ClientAnswers<Constructor<Queue>>> {}

@@ -5,6 +5,6 @@ import type { Layer, MembersOf } from './layer.ts';
 
 /** The layer that elects a master, which alone proposes. */
 export const MasterLeases: Layer<Queue & Resolution, MasterLeasesMembers> = layer.MasterLeases;
-export type MasterLeases = layer.MasterLeases;
+export type MasterLeases = MasterLeasesMembers;
 export interface MasterLeasesMembers
   extends MembersOf<typeof layer.MasterLeases<Constructor<Queue & Resolution>>> {}

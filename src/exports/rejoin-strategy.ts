@@ -5,5 +5,5 @@ import type { Layer, MembersOf } from './layer.ts';
 
 /** The layer that lets a server that has lost its disk vote again, when that is safe. */
 export const Rejoin: Layer<Queue, RejoinMembers> = layer.Rejoin;
-export type Rejoin = layer.Rejoin;
+export type Rejoin = RejoinMembers;
 export interface RejoinMembers extends MembersOf<typeof layer.Rejoin<Constructor<Queue>>> {}

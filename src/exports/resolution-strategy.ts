@@ -5,6 +5,6 @@ import type { Layer, MembersOf } from './layer.ts';
 /** The layer that starts rounds, retransmits and backs off until a value is chosen. */
 export const BackoffResolution: Layer<ReplicatedValue, BackoffResolutionMembers> =
   layer.BackoffResolution;
-export type BackoffResolution = layer.BackoffResolution;
+export type BackoffResolution = BackoffResolutionMembers;
 export interface BackoffResolutionMembers
   extends MembersOf<typeof layer.BackoffResolution<Constructor<ReplicatedValue>>> {}

@@ -114,7 +114,7 @@ const SETUP_STEPS: readonly (readonly [example: RegExp, steps: readonly string[]
   [/(?:check|rescue|journal) -- .*\bstate\b/, [...KEY_SET, STOP]],
   [
     /a\.ndjson/,
-    [...'ABC'].map((uid) => `cp test/stored-data/1.22/${uid}.ndjson ${uid.toLowerCase()}.ndjson`),
+    [...'ABC'].map((uid) => `cp test/stored-data/1.0/${uid}.ndjson ${uid.toLowerCase()}.ndjson`),
   ],
   [/--history/, ['cp test/stored-data/1.0/history.ndjson .']],
   [/play -- violation\.txt/, ['npm run simulate -- --break quorum-of-one']],

@@ -135,7 +135,7 @@ suite('A node without a state, whose peers are down,', { concurrency: 4 }, () =>
 
   test('starts if it has only taken part in reads, in version 1.3', async (t) => {
     const { start, stateDirectory } = await prepareNodes(t);
-    copyFilesOfA(stateDirectory, 'dc47437d');
+    copyFilesOfA(stateDirectory, '1.3');
     const { id, peers } = JSON.parse(readFileSync(join(stateDirectory, 'A.ids'), 'utf8'));
     const record = { ...placeholder, id: peers.B, hasState: false, peers: { A: id } };
     writeFileSync(join(stateDirectory, 'B.ids'), JSON.stringify(record));

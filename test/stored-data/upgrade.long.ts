@@ -6,7 +6,7 @@ import { client, prepareCluster, TEST_TIMEOUT_MS } from '../support/processes.ts
 import { storedData } from '../support/stored-data.ts';
 
 const VALUE = { read: ['--read'], found: /^"grüße" is the value/, write: 'later' };
-const KEY = { read: ['--query', 'get "a key"'], found: /ein Wort mit ü/, write: 'add n 1' };
+const KEY = { read: ['--read', 'get "a key"'], found: /ein Wort mit ü/, write: 'add n 1' };
 
 for (const [folder, uids, flags, { read, found, write }] of [
   ['plain', 'ABC', [], VALUE],
