@@ -40,4 +40,5 @@ export {
   isClientMessage,
   isPeerMessage,
   isReply,
+  type Rejection,
 } from '../wire/datagrams.ts';

@@ -3,10 +3,12 @@ import { describeMismatch } from '../checks/mismatch.ts';
 import {
   ANY_UID,
   isBoolean,
+  isListOf,
   isObjectWithAtLeast,
   isRecordByUid,
   isStringMatching,
   isUid,
+  orMissing,
   orNull,
 } from '../checks/shapes.ts';
 import { type Claim, UNKNOWN_ID } from '../trouble/storage-ids.ts';
@@ -30,6 +32,7 @@ const isClaim = isObjectWithAtLeast({
   id: orNull(isStorageId),
   hasState: isBoolean,
   predatesId: isBoolean,
+  olderPeers: orMissing(isListOf(isUid)),
   peers: isStorageIds,
 });
 

@@ -142,21 +142,3 @@ test('each section that an error message quotes is a heading of its page', () =>
     assert.ok(headingsOf(path ?? pages[constant] ?? '').includes(title), quote);
   }
 });
-
-test('each section that an earlier release quotes is a heading or a link on that page', () => {
-  for (const [name, title] of [
-    ['library', 'Back up and recover'],
-    ['library-recovery', 'Back up and recover'],
-    ['operations', 'Export and import keys'],
-    ['operations', 'Recover from a lost quorum'],
-    ['operations', 'Resolve a split brain'],
-    ['state-file', 'Files removed or replaced under a running server'],
-    ['troubleshooting', "A server's state differs from the others"],
-    ['troubleshooting', 'Files removed or replaced under a running server'],
-    ['troubleshooting', 'Resolve a split brain'],
-  ] as const) {
-    const page = `src/docs/${name}.adoc`;
-    const isLinked = readBookFile(page).includes(`[${title}]`);
-    assert.ok(isLinked || headingsOf(page).includes(title), `"${title}" in ${page}`);
-  }
-});

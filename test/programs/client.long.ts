@@ -1,4 +1,4 @@
-/** Tests `client.ts` with masters, earlier releases and failures, against real and fake servers. */
+/** Tests `client.ts` with masters and failures, against real and fake servers. */
 
 import assert from 'node:assert/strict';
 import { createSocket, type Socket } from 'node:dgram';

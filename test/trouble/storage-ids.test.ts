@@ -56,6 +56,13 @@ class Server {
     return this.check;
   }
 
+  /** Restarts with fields in its record that only a stored record can have. */
+  restartWith(fields: Partial<IdRecord>): void {
+    this.check.claim();
+    this.record = this.record && { ...this.record, ...fields };
+    this.restart();
+  }
+
   load() {
     return this.record;
   }
@@ -159,7 +166,7 @@ suite('StorageIdCheck', () => {
   test('stops a server without a state if a peer has recorded one for it', () => {
     const [a, c] = [new Server('A'), new Server('C')];
     a.receive(new Server('B'));
-    c.check.recordUnknownId('B');
+    c.restartWith({ peers: { B: UNKNOWN_ID } });
     for (const peer of [a, c]) {
       assert.equal(new Server('B', { hasState: false }).receive(peer), 'stops');
     }
@@ -203,7 +210,7 @@ suite('StorageIdCheck', () => {
 
   test('refuses a wiped server that has died between its first save and that of its id', () => {
     const a = new Server('A');
-    a.check.recordUnknownId('B');
+    a.restartWith({ peers: { B: UNKNOWN_ID } });
     const b = new Server('B', { hasState: false });
     b.check.claim();
     b.hasState = true;
@@ -281,9 +288,10 @@ suite('StorageIdCheck', () => {
   test('accepts the first storage id of an upgraded peer, but not of a wiped one', () => {
     const a = new Server('A');
     const c = new Server('C');
-    a.check.recordUnknownId('B');
+    a.restartWith({ peers: { B: UNKNOWN_ID } });
     a.restart();
     const wiped = new Server('B', { servers: 'ABCDE' });
+    wiped.restartWith({ olderPeers: ['D'] }); // another server does not vouch for it
     c.receive(wiped);
     assert.equal(a.receive(c), 'counts');
     const d = new Server('D');
@@ -297,11 +305,9 @@ suite('StorageIdCheck', () => {
 
   test("accepts a server that voted while its peer's release had no storage ids", () => {
     const b = new Server('B');
-    b.check.claim();
-    b.record = b.record && { ...b.record, olderPeers: ['A'] };
-    b.restart();
+    b.restartWith({ olderPeers: ['A'] });
     const upgraded = new Server('A', { isUpgraded: true });
-    upgraded.check.recordUnknownId('B');
+    upgraded.restartWith({ peers: { B: UNKNOWN_ID } });
     assert.deepEqual([upgraded.receive(b), b.receive(upgraded)], ['counts', 'counts']);
   });
 
@@ -409,13 +415,11 @@ suite('StorageIdExchange', () => {
     assert.doesNotThrow(() => exchange.receiveControl('C', reportOf('C', { knowsB: true })));
   });
 
-  test('admits a peer that sends no ids, and records that it has a state once it votes', () => {
+  test('admits a peer that sends no ids, and still accepts the id that it sends later', () => {
     const a = new Server('A');
     const { exchange } = exchangeOf(a);
-    assert.equal(exchange.admit('B', { type: 'sync_request' }), null);
-    assert.equal(a.record?.peers['B'], undefined);
     assert.equal(exchange.admit('B', { type: 'accepted', proposalId: {} }), null);
-    assert.equal(a.record?.peers['B'], UNKNOWN_ID);
+    assert.equal(a.receive(new Server('B')), 'counts');
   });
 
   test('drops a message with an invalid claim, and records nothing', () => {

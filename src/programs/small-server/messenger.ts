@@ -11,6 +11,8 @@ import { decodeDatagram, isClientMessage, isPeerMessage } from '../../wire/datag
 
 /** We skip the binary datagrams of real servers, which begin with a byte up to this one. */
 const MAX_CONTROL_BYTE = 3;
+/** We also skip the question with which a new real server finds out if it has lost a disk. */
+const STORAGE_QUERY = '{"type":"storage_query"';
 
 export class SmallMessenger implements Messenger {
   readonly #cluster: Cluster;
@@ -39,6 +41,7 @@ export class SmallMessenger implements Messenger {
   /** Handles one datagram. Only its source address says whether a peer or a client has sent it. */
   #receive(bytes: Buffer, source: RemoteInfo): void {
     if ((bytes[0] ?? 0) <= MAX_CONTROL_BYTE) return; // not JSON
+    if (String(bytes).startsWith(STORAGE_QUERY)) return;
     const replica = this.#replica;
     const peer = replica.peers.find((uid) => {
       const { host, port } = addressOf(this.#cluster, uid);

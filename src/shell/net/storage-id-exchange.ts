@@ -103,12 +103,7 @@ export class StorageIdExchange implements PeerCheck {
   admit(from: Uid, fields: DatagramFields): string | null {
     const { check } = this.#options;
     const claim = readClaim(fields);
-    if (typeof claim === 'string') return claim;
-    if (claim === null) {
-      // A server saves a promise before it sends any proposal id.
-      if ('proposalId' in fields) check.recordUnknownId(from);
-      return null;
-    }
+    if (claim === null || typeof claim === 'string') return claim;
     const conflict = check.admit(from, claim);
     if (conflict !== null) this.#handleConflict(from, conflict);
     return conflict?.why ?? null;
@@ -116,11 +111,8 @@ export class StorageIdExchange implements PeerCheck {
 
   /** Sends the query to the peers that have not replied, and schedules its repetition. */
   #query(intervalMs: number): void {
-    const { storage, cluster, send } = this.#options;
-    if (storage.hasState || this.#unanswered.size === 0) return;
-    // The query has the fields that a server in another language expects in every message.
-    const query = { type: STORAGE_QUERY, cluster, instanceNumber: 1 };
-    for (const peer of this.#unanswered) send(peer, query);
+    if (this.#options.storage.hasState || this.#unanswered.size === 0) return;
+    for (const peer of this.#unanswered) this.#send(peer, STORAGE_QUERY);
     if (intervalMs > MAX_QUERY_INTERVAL_MS) return;
     const next = () => this.#query(this.#finishWaiting === null ? 2 * intervalMs : intervalMs);
     this.#nextQuery = setTimeout(next, intervalMs).unref();
@@ -140,8 +132,13 @@ export class StorageIdExchange implements PeerCheck {
   }
 
   #sendReport(to: Uid): void {
-    const storageIds = this.#options.check.claimAbout(to) ?? undefined;
-    this.#options.send(to, { type: STORAGE_REPORT, storageIds });
+    this.#send(to, STORAGE_REPORT, this.#options.check.claimAbout(to) ?? undefined);
+  }
+
+  /** Adds the two fields that a reader's server may expect in every message. */
+  #send(to: Uid, type: string, storageIds?: Claim): void {
+    const { cluster, send } = this.#options;
+    send(to, { type, cluster, instanceNumber: 1, storageIds });
   }
 
   /** Tells the sender if the conflict is about its own id, and otherwise the operator. */

@@ -54,11 +54,7 @@ suite('A follower of a master that counts the votes', () => {
     );
     const links = [{ ...LEASE_OF_A, id: 'A-11111111-1' }];
     server.deliver({ type: 'links', instanceNumber: 4, first: 3, links }, 'B');
-    assert.equal(
-      server.accept(4, update(2)),
-      'accepted to A B',
-      'the master may have been downgraded',
-    );
+    assert.equal(server.accept(4, update(2)), 'accepted to A B', 'the master may have restarted');
     assert.equal(server.chosen(2), '', 'a late chosen_id belongs to the previous lease');
     assert.equal(server.accept(4, update(2)), 'accepted to A B');
   });

@@ -1,3 +1,4 @@
+import { decodeDatagram } from 'multi-paxos-example/messages';
 import { PlainReplica } from 'multi-paxos-example/replicas';
 import type { Constructor, ReplicatedValue } from 'multi-paxos-example/replicated-value';
 import { CatchUp } from 'multi-paxos-example/sync-strategy';
@@ -16,3 +17,7 @@ export const createQueue = (Class: Constructor<UpdateQueue>) => new Class();
 export const wrapReplica = (Class: Constructor<ReplicatedValue>) => CatchUp(Class);
 export const wrapQueue = (Class: Constructor<UpdateQueue>) => CatchUp(Class);
 export const replica: Replica = create(Replica);
+export const rejectionOf = (bytes: Uint8Array) => {
+  const decoded = decodeDatagram(bytes, ['A']);
+  return 'rejected' in decoded ? decoded : null;
+};
