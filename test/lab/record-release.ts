@@ -32,12 +32,12 @@ const { version } = JSON.parse(readSourceFile('package.json'));
 const FOLDER = storedData(version.replace(/\.\d+$/, ''));
 const createTemporaryDirectory = () => mkdtempSync(join(tmpdir(), 'paxos-'));
 
-/** Copies the servers' files, and shortens the zeros that pad a journal. */
+/** Copies the servers' files, and shortens the filler at the end of a journal. */
 function keepState(directory: string, name: string): void {
   mkdirSync(join(FOLDER, name), { recursive: true });
   for (const file of listFiles(directory, '').filter((file) => STATE_FILE.test(file))) {
     const text = readFileSync(join(directory, file), 'utf8');
-    writeFileSync(join(FOLDER, name, file), text.replace(/(\0{1024})\0+$/, '$1'));
+    writeFileSync(join(FOLDER, name, file), text.replace(/(\t{1024})\t+$/, '$1'));
   }
   console.log(`wrote ${name}/`);
 }

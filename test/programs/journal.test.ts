@@ -1,6 +1,5 @@
 /** Tests real servers with `--journal`, and `npm run journal`, which prints a journal. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { JournalFile } from '../../src/beyond/shell/journal-file.ts';
@@ -54,14 +53,10 @@ suite('A server with a journal', () => {
 });
 
 suite('npm run journal', () => {
-  function writeJournal(t: Parameters<typeof temporaryDirectory>[0]): {
-    path: string;
-    bytes: Buffer;
-  } {
+  function writeJournal(t: Parameters<typeof temporaryDirectory>[0]): { path: string } {
     const file = new JournalFile(temporaryDirectory(t), 'A');
     for (const state of generateStoreStates(5)) file.save(state);
-    const bytes = readFileSync(file.path);
-    return { path: file.path, bytes: bytes.subarray(0, bytes.indexOf(0)) };
+    return file;
   }
 
   test('prints each line of a journal, and the resulting state', async (t) => {

@@ -12,6 +12,7 @@ import { suite, test } from 'node:test';
 import fc, { type Arbitrary } from 'fast-check';
 import { decodeDatagram, encodeDatagram } from '../../src/beyond/datagrams.ts';
 import { Journal } from '../../src/beyond/store/journal.ts';
+import { filler } from '../../src/beyond/store/journal-lines.ts';
 import { KeyValue } from '../../src/beyond/store/key-value.ts';
 import { digestOf } from '../../src/beyond/store/links.ts';
 import { combineDigests, SnapshotReader, SnapshotWriter } from '../../src/beyond/store/snapshot.ts';
@@ -170,7 +171,7 @@ suite('Journals', () => {
       if (piece?.isFirst) compactedFile = Buffer.alloc(0);
       if (piece !== null) compactedFile = Buffer.concat([compactedFile, piece.bytes]);
       if (piece?.isLast) file = compactedFile;
-      return file;
+      return Buffer.concat([file, filler(20)]);
     });
   }
 
@@ -189,13 +190,10 @@ suite('Journals', () => {
       assert.deepEqual(load(file), states.at(-1));
     }));
 
-  test('a truncated journal is refused, or loads its last completely saved state', () =>
+  test('a truncated journal is refused, or still loads the latest state', () =>
     assertFailsCleanly(150, fc.tuple(histories, fc.nat()), ([states, pick]) => {
-      const files = filesAfter(states);
-      const file = files.at(-1) as Buffer;
-      const length = pick % file.length;
-      const loaded = load(file.subarray(0, length));
-      assert.deepEqual(loaded, states[files.findLastIndex((saved) => saved.length <= length)]);
+      const file = filesAfter(states).at(-1) as Buffer;
+      assert.deepEqual(load(file.subarray(0, pick % file.length)), states.at(-1));
     }));
 });
 

@@ -62,7 +62,7 @@ const TABLE: readonly Row[] = [
   ['newer, saved by a twin', twinSaves('newer'), '.older', always('newer')],
   ["ahead by a twin's first answer", twinSaves('answered'), '.older', always('answered')],
   ['newer, from a twin killed in a save', killTwinInSave, '.older', always('newer')],
-  ['of a later version', overwriteWith('{"version":2,"a":1}\n'), '.older', always(null)],
+  ['of a later version', overwriteWith('{"version":3,"a":1}\n'), '.older', always(null)],
   ['in conflict', copyIn('rival'), '.conflict', [null, null, null, 'rival']],
   ['ahead in another history', copyIn('foreign'), '.conflict', [null, null, null, 'foreign']],
   ['of other members', copyIn('ofTwo'), '.conflict', always(null)],
@@ -103,8 +103,9 @@ function killTwinInSave(server: Server): void {
   const path = twinSaves('newer')(server);
   fs.writeFileSync(`${path}.tmp`, '{"checks');
   if (!path.endsWith('.journal')) return;
-  fs.truncateSync(path, fs.readFileSync(path).lastIndexOf('\n') + 1);
-  fs.appendFileSync(path, '{"checks');
+  const bytes = fs.readFileSync(path);
+  bytes.write('{"checks', bytes.lastIndexOf('\n') + 1);
+  fs.writeFileSync(path, bytes);
 }
 
 function hide(name: StateName) {
@@ -279,11 +280,12 @@ class Server extends BaseServer<BaseOptions> {
     return file.path;
   }
 
-  /** The contents of each file, by name. A save may remove a temporary file. */
+  /** The contents of each file, by name, with one byte of filler. A save may remove a `.tmp`. */
   get files(): Record<string, string> {
     const { stateDirectory } = this.options;
     const names = fs.readdirSync(stateDirectory).filter((name) => !name.endsWith('.tmp'));
-    const read = (name: string) => fs.readFileSync(join(stateDirectory, name), 'utf8');
+    const read = (name: string) =>
+      fs.readFileSync(join(stateDirectory, name), 'utf8').replace(/\t+/g, '\t');
     return Object.fromEntries(names.map((name) => [name, read(name)]));
   }
 

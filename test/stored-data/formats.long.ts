@@ -162,7 +162,7 @@ suite('Data from a newer version', () => {
     const directory = temporaryDirectory(t);
     writeFileSync(join(directory, 'A.json'), '{"version":2,"checksum":"of another kind"}');
     assert.throws(() => new JsonStateFile(directory, 'A').load(), newerError);
-    writeFileSync(join(directory, 'B.journal'), '{"version":2,"lines":"of another kind"}\n');
+    writeFileSync(join(directory, 'B.journal'), '{"version":3,"lines":"of another kind"}\n');
     assert.throws(() => new JournalFile(directory, 'B').load(), newerError);
     const reader = new SnapshotReader(['A'], { add: () => {}, digest: '', use: () => {} });
     assert.throws(() => reader.add('{"version":2,"instanceNumber":7}\n'), newerError);

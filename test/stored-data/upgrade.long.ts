@@ -1,5 +1,7 @@
 /** Tests the upgrade in the changelog: all servers start on the files of release 1.22. */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { copyTree } from '../support/copy.ts';
 import { client, prepareCluster, TEST_TIMEOUT_MS } from '../support/processes.ts';
@@ -24,6 +26,10 @@ for (const [folder, uids, flags, { read, found, write }] of [
       return exit.stdout;
     };
     for (const uid of uids) assert.match(await ask(uid, ...read), found);
+    for (const uid of folder === 'plain' ? [] : uids) {
+      const journal = readFileSync(join(cluster.stateDirectory, `${uid}.journal`), 'utf8');
+      assert.ok(journal.startsWith('{"version":2,'), `${uid} has not converted its journal`);
+    }
     for (const uid of uids) await ask(uid, write, '--wait');
   });
 }

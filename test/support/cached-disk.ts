@@ -11,7 +11,6 @@ import type { Random } from '../../src/learn/simulation/random.ts';
 import type { FileSystem } from '../../src/shell/storage/state-directory.ts';
 
 const SECTOR_BYTES = 512;
-const PLAIN_FILE = { isFile: () => true } as fs.Stats;
 
 /** A file: its contents in the page cache and on disk, and its dirty sectors. */
 interface Inode {
@@ -70,6 +69,9 @@ export class CachedDisk {
     ];
     for (const inode of new Set(this.#directoryVersions[0]?.values())) {
       this.#flushRandomSectors(inode);
+      // A file's new length may reach the disk before its new data, which then reads as zeros.
+      const { length } = random.chance(0.5) ? inode.cached : inode.durable;
+      inode.durable = Buffer.concat([inode.durable], length);
       inode.cached = Buffer.from(inode.durable);
     }
   }
@@ -98,7 +100,9 @@ export class CachedDisk {
       return this.#allocateDescriptor(inode);
     },
     closeSync: (descriptor) => void this.#openFiles.delete(descriptor),
-    fstatSync: (() => PLAIN_FILE) as unknown as FileSystem['fstatSync'],
+    fstatSync: ((descriptor: number) => {
+      return { isFile: () => true, size: this.#openFiles.get(descriptor)?.cached.length };
+    }) as never,
     readFileSync: ((descriptor: number) => Buffer.from(this.#inode(descriptor).cached)) as never,
     readdirSync: (() => [...this.#directory.keys()].map((path) => basename(path))) as never,
     readSync: ((
@@ -123,14 +127,6 @@ export class CachedDisk {
     },
     fsyncSync: (descriptor) => this.#sync('fsync', descriptor),
     fdatasyncSync: (descriptor) => this.#sync('fdatasync', descriptor),
-    ftruncateSync: (descriptor, length) => {
-      this.#injectFaultIfDue('truncate', () => {});
-      const inode = this.#inode(descriptor);
-      inode.cached = inode.cached.subarray(0, length ?? 0);
-      const last = sectorOf(length ?? 0);
-      for (const sector of inode.dirty) if (sector > last) inode.dirty.delete(sector);
-      inode.dirty.add(last);
-    },
     renameSync: (from, to) => {
       this.#injectFaultIfDue('rename', () => {});
       this.#changeDirectory((entries) => {

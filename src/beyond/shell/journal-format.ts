@@ -8,6 +8,7 @@ import { type FileSystem, withOpenFile } from '../../shell/storage/state-directo
 import { continuesState, isStateAhead } from '../../shell/storage/state-order.ts';
 import type { ServerState } from '../../state.ts';
 import { Journal, type JournalPiece } from '../store/journal.ts';
+import { concatBytes, filler } from '../store/journal-lines.ts';
 import { readOutline } from './journal-outline.ts';
 import { continuesLeaderlessState, isLeaderlessStateAhead } from './leaderless-state-order.ts';
 
@@ -25,7 +26,10 @@ export function journalFormat(uid: Uid, fs: FileSystem): FileFormat<ServerState>
     isAhead: (a, b) => isStateAhead(a, b) || isLeaderlessStateAhead(a, b),
     continues: (a, b) =>
       continuesState(withoutBlocks(a), withoutBlocks(b)) || continuesLeaderlessState(a, b),
-    encode: (state) => (new Journal().save(state).piece as JournalPiece).bytes,
+    encode(state) {
+      const { bytes } = new Journal().save(state).piece as JournalPiece;
+      return concatBytes([bytes, filler(1)]);
+    },
   };
 }
 

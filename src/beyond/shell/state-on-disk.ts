@@ -21,9 +21,9 @@ export function readStateOnDisk(directory: string, uid: Uid): ServerState | null
 }
 
 /**
- * Reads a state like `readStateOnDisk`, but accepts a journal with a gap, as in a copy that was
- * made while the server wrote. It then returns the state before the gap. The caller must report
- * the gap.
+ * Reads a state like `readStateOnDisk`, but accepts a journal with a gap or a cut, as in a copy
+ * that was made while the server wrote. It then returns the state before the gap. The caller must
+ * report the gap.
  */
 export function readStateInBackup(
   directory: string,

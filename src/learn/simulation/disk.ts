@@ -26,9 +26,9 @@ export const JOURNAL_STEP = {
   /** The fsync after a line is appended. */
   syncLine: 'line sync',
   syncBeforeLoad: 'load sync',
-  truncateTornLine: 'cut',
-  /** The removal of unused preallocated zeros. */
-  truncatePreallocation: 'room',
+  eraseTornLine: 'cut',
+  /** Writing the first line after a restart over the unused filler. */
+  reuseFiller: 'room',
   /** Treating a last line with missing sectors as torn, not as corrupt. */
   tolerateMissingSectors: 'hole',
   rejectCorruptLine: 'bad line',

@@ -5,20 +5,27 @@
  * which starts with a *checkpoint*: the whole state, in one or more lines.
  *
  * During a rewrite, each save also writes and fsyncs a piece of the new file. The last piece is
- * followed by a rename and an fsync of the directory. As in a real journal, space is preallocated
- * as a run of zeros, and later lines overwrite these zeros. The zeros are fsynced together with the
- * line that caused the preallocation.
+ * followed by a rename and an fsync of the directory. As in a real journal, the file ends in
+ * filler, which later lines overwrite. If a line needs more filler, that is fsynced first.
  *
  * A *power cut* loses a random part of the unsynced data: all of it, none of it, its beginning, its
- * end, or some sectors. Lost bytes read as zeros. A *full disk* or a kill leaves half a line, or
- * preallocated space without a line. Bits may also flip.
+ * end, or some sectors. Lost bytes read as they did at the last fsync, or as zeros where the file
+ * has grown since. A *full disk* or a kill leaves half a line, or a part of the new filler. Bits
+ * may also flip.
  *
  * The simulator records the state that each line produces, so it knows what must be on the disk. A
  * server that starts gets its state by parsing the bytes.
  */
 
 import { Journal, type JournalPiece, type JournalWrite } from '../../beyond/store/journal.ts';
-import { NEWLINE, readJournalEntries } from '../../beyond/store/journal-lines.ts';
+import {
+  concatBytes,
+  FILLER,
+  filler,
+  lengthWithoutBlanks,
+  NEWLINE,
+  readJournalEntries,
+} from '../../beyond/store/journal-lines.ts';
 import type { DiskLoss } from '../../beyond/trace/events.ts';
 import { isError } from '../../checks/built-ins.ts';
 import type { ServerState } from '../../state.ts';
@@ -35,16 +42,13 @@ import { Random } from './random.ts';
 /** Limits so small that every run rewrites the journal several times, in several pieces. */
 const REWRITE_AFTER_BYTES = 300;
 const REWRITE_PIECE_BYTES = 200;
-/** The preallocation size: small enough that files often grow, but large enough for most lines. */
-const PREALLOCATION_BYTES = 250;
+/** How much filler is added: so little that files often grow, but enough for most lines. */
+const FILLER_BYTES = 250;
 /** The unit of atomic writes; small, so that each line spans several sectors. */
 const SECTOR_BYTES = 16;
 const SECTOR_LOSS_PROBABILITY = 0.3;
 
-/**
- * The situations of journals. Each must occur in some run, or that case is untested. In these
- * labels, "room" is preallocated space.
- */
+/** The situations of journals. Each must occur in some run, or that case is untested. */
 export const JOURNAL_SITUATIONS = [
   'a journal begun anew', // a rewrite has replaced the old file
   'a piece of a new journal', // a save has written a part of a rewrite, but not the last
@@ -52,12 +56,10 @@ export const JOURNAL_SITUATIONS = [
   'a line torn',
   'a line with a hole', // its beginning is missing
   'a line with some sectors missing',
-  'a line lost that was written over zeros',
   'half a line written',
-  'room made, and no line in it', // a crash between preallocating space and writing
-  'some of the room lost', // a crash lost preallocated space
-  'room cut off', // preallocated space was truncated on load
-  'a torn line cut off',
+  'filler added, and no line in it', // a crash while the file was extended
+  'some of the filler lost', // a power cut has left zeros in its place, or a shorter file
+  'a torn line erased',
   'a journal read again', // a starting server has loaded the journal
   'a new journal lost', // a power cut has undone the rename of a rewrite
 ] as const;
@@ -65,14 +67,14 @@ export type JournalSituation = (typeof JOURNAL_SITUATIONS)[number];
 
 /** A journal file, with the state that it holds at the end of each line. */
 interface JournalBytes {
-  /** The contents as a process reads them: the lines, then the preallocated zeros. */
+  /** The contents as a process reads them: the lines, then the filler. */
   bytes: Uint8Array;
   /** The offset at which the next line is written. */
   end: number;
-  /** The offset up to which the contents are fsynced. */
+  /** The offset up to which the lines are fsynced. */
   syncedOffset: number;
-  /** The file length at the last fsync. A power cut cannot make the file shorter. */
-  syncedFileSize: number;
+  /** The contents at the last fsync. A power cut cannot make the file shorter. */
+  syncedBytes: Uint8Array;
   states: { readonly state: ServerState; readonly endsAt: number }[];
 }
 
@@ -129,6 +131,7 @@ export class JournalDisk implements VirtualDisk {
     const journal = new Journal(REWRITE_AFTER_BYTES, REWRITE_PIECE_BYTES);
     return {
       beforeLoad: () => [
+        { step: 'write', name: 'write', act: () => this.#eraseTornLine(skipped) },
         { step: 'sync', name: JOURNAL_STEP.syncBeforeLoad, act: () => this.#sync() },
         { step: 'sync directory', name: 'sync directory', act: () => this.#syncDirectory() },
       ],
@@ -190,45 +193,44 @@ export class JournalDisk implements VirtualDisk {
   }
 
   /**
-   * Simulates a torn write: keeps all, some or none of the unsynced bytes and preallocation.
-   * `fraction` is a random number from 0 to 1.
+   * Simulates a torn write: keeps all, some or none of the unsynced lines and filler. `fraction` is
+   * a random number from 0 to 1.
    */
   #tear(file: JournalBytes, fraction: number): void {
-    const { bytes, syncedOffset, syncedFileSize } = file;
+    const { bytes, syncedBytes, syncedOffset, end } = file;
     const random = new Random('sectors', fraction);
     const torn = bytes.slice();
-    const hasLostData = file.end > syncedOffset && this.#loseUnsynced(torn, file, fraction, random);
-    const wasPreallocated = syncedFileSize > syncedOffset;
-    if (hasLostData && wasPreallocated) this.#count('a line lost that was written over zeros');
-    const minLength = Math.max(syncedFileSize, dataLength(torn));
+    const hasLostLine = end > syncedOffset && this.#loseLine(torn, file, fraction, random);
+    for (const sector of overlappingSectors(end, bytes.length)) {
+      if (!random.chance(SECTOR_LOSS_PROBABILITY)) continue;
+      undoWrite(torn, file, Math.max(end, sector), sector + SECTOR_BYTES);
+    }
     const length = random.pick([
-      minLength,
-      Math.ceil(random.between(minLength, bytes.length)),
+      syncedBytes.length,
+      Math.ceil(random.between(syncedBytes.length, bytes.length)),
       bytes.length,
     ]);
-    if (length < bytes.length) this.#count('some of the room lost');
+    if (length < bytes.length || torn.includes(0)) this.#count('some of the filler lost');
     file.bytes = torn.subarray(0, length);
-    const validBytes = hasLostData ? syncedOffset : length;
-    file.states = file.states.filter(({ endsAt }) => endsAt <= validBytes);
-    file.end = length;
-    file.syncedOffset = length;
-    file.syncedFileSize = length;
+    file.end = Math.min(length, hasLostLine ? syncedOffset : end);
+    file.states = file.states.filter(({ endsAt }) => endsAt <= file.end);
+    fsync(file);
   }
 
-  /** Zeroes a random part of the unsynced bytes. Returns whether anything was lost. */
-  #loseUnsynced(bytes: Uint8Array, file: JournalBytes, fraction: number, random: Random): boolean {
+  /** Undoes a random part of the unsynced line in `bytes`. Returns whether anything was lost. */
+  #loseLine(bytes: Uint8Array, file: JournalBytes, fraction: number, random: Random): boolean {
     const { syncedOffset, end } = file;
     // The quarter in which the random `fraction` lies selects the kind of loss. The position within
     // that quarter selects the offset.
     const offset = syncedOffset + Math.floor(positionInQuarter(fraction) * (end - syncedOffset));
     if (fraction < 0.25) {
-      bytes.fill(0, syncedOffset, end);
+      undoWrite(bytes, file, syncedOffset, end);
       this.#count('a line lost');
     } else if (fraction < 0.5) {
-      bytes.fill(0, offset, end);
+      undoWrite(bytes, file, offset, end);
       this.#count('a line torn');
     } else if (fraction < 0.75 && offset > syncedOffset && random.chance(0.5)) {
-      bytes.fill(0, syncedOffset, offset);
+      undoWrite(bytes, file, syncedOffset, offset);
       this.#count('a line with a hole');
     } else if (fraction < 0.75 && offset > syncedOffset) {
       const missing = overlappingSectors(syncedOffset, end).filter(() =>
@@ -236,7 +238,12 @@ export class JournalDisk implements VirtualDisk {
       );
       const fallbackSector = sectorStart(offset - 1);
       for (const sector of missing.length > 0 ? missing : [fallbackSector]) {
-        bytes.fill(0, Math.max(syncedOffset, sector), Math.min(end, sector + SECTOR_BYTES));
+        undoWrite(
+          bytes,
+          file,
+          Math.max(syncedOffset, sector),
+          Math.min(end, sector + SECTOR_BYTES),
+        );
       }
       this.#count('a line with some sectors missing');
     } else {
@@ -248,37 +255,40 @@ export class JournalDisk implements VirtualDisk {
   #load(journal: Journal, skipped: readonly SkippableStep[]): unknown {
     const file = this.#file;
     if (file === null) return null;
-    const bytes =
-      this.#flippedBit === null ? file.bytes : withFlippedBit(file.bytes, this.#flippedBit);
-    const visibleBytes = skipped.includes(JOURNAL_STEP.rejectCorruptLine)
-      ? withoutCorruptLine(bytes)
-      : bytes;
-    if (visibleBytes.length === 0 && visibleBytes !== bytes) return null;
-    const { state, soundBytes } = journal.load(visibleBytes);
+    const bytes = this.#read(file, skipped);
+    if (bytes === null) return null;
+    const { state } = journal.load(bytes);
     this.#count('a journal read again');
-    const isTorn = dataLength(file.bytes) > soundBytes;
-    if (skipped.includes(JOURNAL_STEP.tolerateMissingSectors) && isTorn) {
-      rejectLineWithMissingSectors(file.bytes.subarray(soundBytes));
-    }
-    if (isTorn && !skipped.includes(JOURNAL_STEP.truncateTornLine)) {
-      this.#count('a torn line cut off');
-      this.#flippedBit = null;
-      this.#truncate(file, soundBytes);
-    } else if (!skipped.includes(JOURNAL_STEP.truncatePreallocation)) {
-      if (file.bytes.length > dataLength(file.bytes)) this.#count('room cut off');
-      this.#truncate(file, dataLength(file.bytes));
-    } else {
-      file.end = file.bytes.length;
-    }
     return state;
   }
 
-  #truncate(file: JournalBytes, length: number): void {
-    file.bytes = file.bytes.slice(0, length);
-    file.states = file.states.filter(({ endsAt }) => endsAt <= length);
-    file.end = length;
-    file.syncedOffset = Math.min(file.syncedOffset, length);
-    file.syncedFileSize = Math.min(file.syncedFileSize, length);
+  /** Returns the bytes that a server passes to its journal, or null if it sees no state in them. */
+  #read(file: JournalBytes, skipped: readonly SkippableStep[]): Uint8Array | null {
+    const bytes =
+      this.#flippedBit === null ? file.bytes : withFlippedBit(file.bytes, this.#flippedBit);
+    if (skipped.includes(JOURNAL_STEP.tolerateMissingSectors)) rejectLineWithMissingSectors(bytes);
+    return skipped.includes(JOURNAL_STEP.rejectCorruptLine) ? withoutCorruptLine(bytes) : bytes;
+  }
+
+  /** Writes filler over all that follows the valid lines. Leaves a damaged journal to `#load`. */
+  #eraseTornLine(skipped: readonly SkippableStep[]): void {
+    const file = this.#file;
+    if (file === null) return;
+    let end: number;
+    try {
+      end = new Journal().load(this.#read(file, skipped) ?? EMPTY_FILE.bytes).soundBytes;
+    } catch {
+      return;
+    }
+    if (skipped.includes(JOURNAL_STEP.eraseTornLine)) end = lengthWithoutBlanks(file.bytes);
+    if (lengthWithoutBlanks(file.bytes) > end) {
+      this.#count('a torn line erased');
+      this.#flippedBit = null;
+    }
+    file.bytes = file.bytes.slice().fill(FILLER, end);
+    file.states = file.states.filter(({ endsAt }) => endsAt <= end);
+    file.end = skipped.includes(JOURNAL_STEP.reuseFiller) ? file.bytes.length : end;
+    file.syncedOffset = Math.min(file.syncedOffset, end);
   }
 
   #saveSteps({ line, piece }: JournalWrite, state: ServerState): readonly Step[] {
@@ -288,15 +298,13 @@ export class JournalDisk implements VirtualDisk {
 
   #appendSteps(line: Uint8Array, state: ServerState): readonly Step[] {
     const write = () => {
-      this.#preallocate(line.length, 1);
+      this.#extend(line.length, 1);
       this.#append(line, state);
     };
     const writePartially = (fraction: number) => {
-      // One time in four, the write stops during preallocation, before the line.
-      const preallocatedFraction = 4 * positionInQuarter(fraction);
-      const neededSpace = this.#preallocate(line.length, Math.min(1, preallocatedFraction));
-      if (neededSpace && preallocatedFraction < 1) {
-        return this.#count('room made, and no line in it');
+      // One time in four, the write stops while the file is extended, before the line.
+      if (!this.#extend(line.length, 4 * positionInQuarter(fraction))) {
+        return this.#count('filler added, and no line in it');
       }
       this.#append(line.subarray(0, Math.floor(fraction * line.length)), null);
       this.#count('half a line written');
@@ -310,9 +318,10 @@ export class JournalDisk implements VirtualDisk {
   #rewriteSteps({ bytes, isFirst, isLast }: JournalPiece, state: ServerState): readonly Step[] {
     const write = () => {
       const before = isFirst ? EMPTY_FILE : (this.#temporary ?? EMPTY_FILE);
-      const content = concatBytes(before.bytes, bytes);
-      const states = isLast ? [{ state, endsAt: content.length }] : [];
-      this.#temporary = { ...before, bytes: content, end: content.length, states };
+      const content = concatBytes([before.bytes, bytes, filler(isLast ? FILLER_BYTES : 0)]);
+      const end = before.end + bytes.length;
+      const states = isLast ? [{ state, endsAt: end }] : [];
+      this.#temporary = { ...before, bytes: content, end, states };
     };
     const sync = () => {
       if (this.#temporary !== null) fsync(this.#temporary);
@@ -337,15 +346,16 @@ export class JournalDisk implements VirtualDisk {
   }
 
   /**
-   * Preallocates space if a line of `lineLength` bytes does not fit, and returns whether that was
-   * needed. A `fraction` below 1 simulates an interruption: only that share is allocated.
+   * Adds filler and fsyncs it, unless a line of `lineLength` bytes would leave some. A `fraction`
+   * below 1 simulates an interruption: only that share is written. Returns whether the line fits.
    */
-  #preallocate(lineLength: number, fraction: number): boolean {
+  #extend(lineLength: number, fraction: number): boolean {
     const file = this.#file;
-    if (file === null || file.end + lineLength <= file.bytes.length) return false;
-    const zeros = new Uint8Array(Math.ceil(fraction * (lineLength + PREALLOCATION_BYTES)));
-    const isLonger = file.end + zeros.length > file.bytes.length;
-    if (isLonger) file.bytes = concatBytes(file.bytes.subarray(0, file.end), zeros);
+    if (file === null || file.end + lineLength < file.bytes.length) return true;
+    const length = file.end + lineLength + FILLER_BYTES - file.bytes.length;
+    file.bytes = concatBytes([file.bytes, filler(Math.ceil(Math.min(1, fraction) * length))]);
+    if (fraction < 1) return false;
+    fsync(file);
     return true;
   }
 
@@ -385,7 +395,7 @@ function describeJournal(bytes: Uint8Array): string {
   } catch (error) {
     return `an unreadable journal: ${isError(error) ? error.message : error}`;
   }
-  const tornBytes = dataLength(bytes) - validBytes;
+  const tornBytes = lengthWithoutBlanks(bytes) - validBytes;
   const tornText = tornBytes > 0 ? `, and ${tornBytes} bytes of another one` : '';
   return `a journal of ${lines} lines${tornText}`;
 }
@@ -394,7 +404,7 @@ const EMPTY_FILE: JournalBytes = {
   bytes: new Uint8Array(),
   end: 0,
   syncedOffset: 0,
-  syncedFileSize: 0,
+  syncedBytes: new Uint8Array(),
   states: [],
 };
 
@@ -405,20 +415,21 @@ function positionInQuarter(fraction: number): number {
 
 function fsync(file: JournalBytes): void {
   file.syncedOffset = file.end;
-  file.syncedFileSize = file.bytes.length;
+  file.syncedBytes = file.bytes;
 }
 
-/** Returns the offset at which the trailing zeros begin. */
-function dataLength(bytes: Uint8Array): number {
-  return bytes.findLastIndex((byte) => byte !== 0) + 1;
+/** Puts back, in a range of `bytes`, what the file had there at its last fsync, or else zeros. */
+function undoWrite(bytes: Uint8Array, file: JournalBytes, from: number, to: number): void {
+  bytes.fill(0, from, to).set(file.syncedBytes.subarray(from, to), from);
 }
 
 /**
  * Broken on purpose: throws if a torn line has its first byte and its newline, but lacks sectors in
- * between. A correct server truncates such a line.
+ * between. A correct server erases such a line.
  */
-function rejectLineWithMissingSectors(torn: Uint8Array): void {
-  if (torn.includes(NEWLINE) && torn[0] !== 0) throw new Error('the last line is damaged');
+function rejectLineWithMissingSectors(bytes: Uint8Array): void {
+  const torn = bytes.subarray(new Journal().load(bytes).soundBytes);
+  if (torn.includes(NEWLINE) && torn[0] !== FILLER) throw new Error('the last line is damaged');
 }
 
 /** Returns the offset of the sector that contains this byte. */
@@ -433,13 +444,6 @@ function overlappingSectors(from: number, to: number): number[] {
   return Array.from({ length: count }, (_, index) => first + index * SECTOR_BYTES);
 }
 
-function concatBytes(a: Uint8Array, b: Uint8Array): Uint8Array {
-  const result = new Uint8Array(a.length + b.length);
-  result.set(a);
-  result.set(b, a.length);
-  return result;
-}
-
 /** Returns the state after the last line that ends at or before `offset`. */
 function stateAt({ states }: JournalBytes, offset: number): ServerState | null {
   return states.findLast(({ endsAt }) => endsAt <= offset)?.state ?? null;
@@ -451,8 +455,11 @@ function withFlippedBit(bytes: Uint8Array, bit: number): Uint8Array {
   return copy;
 }
 
-/** Broken on purpose: treats a corrupt line as torn, and drops it and everything after it. */
-function withoutCorruptLine(bytes: Uint8Array): Uint8Array {
+/**
+ * Broken on purpose: treats a corrupt line as torn, and drops it and everything after it. Returns
+ * null if no state is left.
+ */
+function withoutCorruptLine(bytes: Uint8Array): Uint8Array | null {
   let validBytes = 0;
   let isCheckpointComplete = false;
   try {
@@ -463,6 +470,6 @@ function withoutCorruptLine(bytes: Uint8Array): Uint8Array {
     }
     return bytes;
   } catch {
-    return bytes.slice(0, validBytes);
+    return validBytes === 0 ? null : bytes.slice().fill(FILLER, validBytes);
   }
 }

@@ -15,7 +15,7 @@ const KINDS = {
     advice: 'pass it to `npm run check`, before any --history',
   },
   journal: {
-    start: /^\{"checksum":"\w+","entry":/,
+    start: /^\{(?:"version":\d+,)?"checksum":"\w+","entry":/,
     advice: 'pass it to `npm run journal`',
   },
   'state file': {

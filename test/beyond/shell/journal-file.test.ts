@@ -10,6 +10,7 @@ import { basename, join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { JournalFile } from '../../../src/beyond/shell/journal-file.ts';
 import { Journal } from '../../../src/beyond/store/journal.ts';
+import { FILLER } from '../../../src/beyond/store/journal-lines.ts';
 import { FatalStateError } from '../../../src/checks/cluster-check.ts';
 import { JsonStateFile } from '../../../src/shell/storage/json-state-file.ts';
 import type { FileSystem } from '../../../src/shell/storage/state-directory.ts';
@@ -21,6 +22,7 @@ import {
 } from '../../../src/state.ts';
 import { NEEDS_FILE_MODES, NEEDS_UNLINK } from '../../support/platform.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
+import { storedData } from '../../support/stored-data.ts';
 
 function stateAt(instanceNumber: number, overrides: Partial<ServerState> = {}): ServerState {
   return { ...stateAfterDiskLoss('A', ['A']), votesFrom: 1, instanceNumber, ...overrides };
@@ -31,10 +33,7 @@ function open(directory: string, system: FileSystem = fs, ...limits: number[]): 
   return new JournalFile(directory, 'A', system, process.platform, limits as [number?, number?]);
 }
 
-/**
- * Returns a file system that logs calls and file names to `calls`. A write of zeros is
- * `preallocate`.
- */
+/** Returns a file system that logs calls and file names to `calls`. A write of filler is `fill`. */
 function recordingCalls(calls: string[]): FileSystem {
   const names = new Map<number, string>();
   const record = (call: string, file: number) => calls.push(`${call} ${names.get(file)}`);
@@ -47,7 +46,7 @@ function recordingCalls(calls: string[]): FileSystem {
       return file;
     },
     writeSync: (file, bytes, ...position) => {
-      record(bytes.every((byte) => byte === 0) ? 'preallocate' : 'write', file);
+      record(bytes.every((byte) => byte === FILLER) ? 'fill' : 'write', file);
       return fs.writeSync(file, bytes, ...position);
     },
     fsyncSync: (file) => {
@@ -57,10 +56,6 @@ function recordingCalls(calls: string[]): FileSystem {
     fdatasyncSync: (file) => {
       record('fdatasync', file);
       fs.fdatasyncSync(file);
-    },
-    ftruncateSync: (file, length) => {
-      record('truncate', file);
-      fs.ftruncateSync(file, length);
     },
     renameSync: (from, to) => {
       calls.push('rename');
@@ -76,7 +71,13 @@ function recordingCalls(calls: string[]): FileSystem {
   };
 }
 
-const JOURNAL_CREATED = ['write A.journal.tmp', 'fsync A.journal.tmp', 'rename', 'fsync directory'];
+const JOURNAL_CREATED = [
+  'write A.journal.tmp',
+  'fill A.journal.tmp',
+  'fsync A.journal.tmp',
+  'rename',
+  'fsync directory',
+];
 const MARKED = ['write A.mark', 'fsync A.mark', 'fsync directory'];
 const JSON_REPLACED = ['write A.json.tmp', 'fsync A.json.tmp', 'rename', 'fsync directory'];
 const APPENDED = ['write A.journal', 'fdatasync A.journal'];
@@ -96,7 +97,7 @@ suite('A journal file', () => {
     assert.deepEqual(calls.splice(0), [...JOURNAL_CREATED, ...MARKED, ...JSON_REPLACED]);
     file.save(stateAt(2));
     file.save(stateAt(3));
-    assert.deepEqual(calls.splice(0), ['preallocate A.journal', ...APPENDED, ...APPENDED]);
+    assert.deepEqual(calls.splice(0), [...APPENDED, ...APPENDED]);
     let instanceNumber = 4;
     while (!calls.includes('rename')) {
       calls.length = 0;
@@ -105,7 +106,7 @@ suite('A journal file', () => {
     }
     assert.deepEqual(calls.splice(0), [...APPENDED, ...JOURNAL_CREATED]);
     file.save(stateAt(instanceNumber));
-    assert.deepEqual(calls, ['preallocate A.journal', ...APPENDED]);
+    assert.deepEqual(calls, APPENDED);
     assert.deepEqual(open(directory).load(), stateAt(instanceNumber));
   });
 
@@ -126,36 +127,61 @@ suite('A journal file', () => {
     assert.equal(readFileSync(join(directory, 'A.journal'), 'utf8').split('\n').length, 6);
   });
 
-  test('preallocates more space after a line fills the file to the last byte', (t) => {
-    const directory = temporaryDirectory(t);
-    const calls: string[] = [];
-    const file = open(directory, recordingCalls(calls));
-    for (const number of [1, 2]) file.save(stateAt(number));
-    const before = readFileSync(file.path);
-    const end = before.indexOf(0);
+  test('syncs more filler before a line that would leave none', (t) => {
+    const stateWithValue = (length: number) => stateAt(2, { currentValue: 'x'.repeat(length) });
     const journal = new Journal();
-    for (const number of [1, 2]) journal.save(stateAt(number));
-    const stateWithValue = (length: number) => stateAt(3, { currentValue: 'x'.repeat(length) });
+    journal.save(stateAt(1));
     const shortest = journal.save(stateWithValue(0)).line?.length ?? 0;
-    const full = stateWithValue(before.length - end - shortest);
-    calls.length = 0;
-    file.save(full);
-    assert.deepEqual(calls.splice(0), APPENDED);
-    const after = readFileSync(file.path);
-    assert.deepEqual([after.length, after.indexOf(0)], [before.length, -1]);
-    assert.deepEqual(open(directory).load(), full);
-
-    for (const offset of [after.length - 1, after.length - 2, end + 4_096]) {
-      writeFileSync(
-        file.path,
-        Buffer.from(after).fill(0, offset, Math.min(offset + 512, after.length)),
-      );
-      assert.deepEqual(open(directory).load(), stateAt(2));
+    const extended = ['fill A.journal', 'fdatasync A.journal', ...APPENDED];
+    for (const [bytesLeft, expected] of [
+      [1, APPENDED],
+      [0, extended],
+    ] as const) {
+      const directory = temporaryDirectory(t);
+      const calls: string[] = [];
+      const file = open(directory, recordingCalls(calls));
+      file.save(stateAt(1));
+      const bytes = readFileSync(file.path);
+      const state = stateWithValue(bytes.length - bytes.indexOf(FILLER) - shortest - bytesLeft);
+      calls.length = 0;
+      file.save(state);
+      assert.deepEqual(calls, expected);
+      assert.deepEqual(open(directory).load(), state);
     }
-    writeFileSync(file.path, after);
-    file.save(stateAt(4));
-    assert.deepEqual(calls, ['preallocate A.journal', ...APPENDED]);
-    assert.deepEqual(open(directory).load(), stateAt(4));
+  });
+
+  test('overwrites a torn line, and zeros after the filler, when it is loaded', (t) => {
+    const directory = temporaryDirectory(t);
+    const file = open(directory);
+    file.save(stateAt(1));
+    const intact = readFileSync(file.path);
+    const damaged = Buffer.from(intact).fill(0, intact.length - 600);
+    damaged.write('{"checks', intact.indexOf(FILLER));
+    writeFileSync(file.path, damaged);
+    assert.deepEqual(open(directory).load(), stateAt(1));
+    assert.ok(readFileSync(file.path).equals(intact));
+  });
+
+  test('that has lost its end fails to load, and is left unchanged', (t) => {
+    const directory = temporaryDirectory(t);
+    const file = open(directory);
+    for (const number of [1, 2, 3]) file.save(stateAt(number));
+    const bytes = readFileSync(file.path);
+    const lastLineAt = bytes.lastIndexOf('{"checksum"');
+    for (const cut of [bytes.subarray(0, lastLineAt), Buffer.from(bytes).fill(0, lastLineAt)]) {
+      writeFileSync(file.path, cut);
+      assert.throws(() => open(directory).load(), { message: /^it has lost its end: .* line 3$/ });
+      assert.ok(readFileSync(file.path).equals(cut));
+    }
+  });
+
+  test('that loses its filler under a running server is written again', (t) => {
+    const directory = temporaryDirectory(t);
+    const file = open(directory);
+    file.save(stateAt(1));
+    fs.truncateSync(file.path, readFileSync(file.path).indexOf(FILLER));
+    file.save(stateAt(2));
+    assert.deepEqual(open(directory).load(), stateAt(2));
   });
 
   test('syncs a large compacted journal incrementally while writing it', (t) => {
@@ -210,6 +236,31 @@ suite('A journal file', () => {
     fs.mkdirSync(join(directory, 'A.journal'));
     assert.throws(() => open(directory).load(), { message: 'it is not a regular file' });
   });
+});
+
+suite('A journal of version 1', () => {
+  const isVersion2 = (path: string) => readFileSync(path, 'utf8').startsWith('{"version":2,');
+
+  for (const [release, end] of [
+    ['1.0', 'its last line'],
+    ['1.22', 'zeros'],
+  ] as const) {
+    for (const trigger of ['settle', 'save'] as const) {
+      test(`that ends in ${end} is converted by ${trigger}, but not by load`, (t) => {
+        const directory = temporaryDirectory(t);
+        const file = open(directory);
+        fs.copyFileSync(storedData(release, 'journal/A.journal'), file.path);
+        file.reportRepairsTo(() => assert.fail('no other program has changed the file'));
+        const state = file.load() as ServerState;
+        assert.deepEqual([state.currentValue, isVersion2(file.path)], ['grüße', false]);
+        file[trigger](state);
+        assert.ok(isVersion2(file.path));
+        assert.deepEqual(new Journal().load(readFileSync(file.path)).state, state);
+        file.save({ ...state, instanceNumber: 9 });
+        assert.match(readFileSync(file.path, 'utf8'), /"entry":2,"set":\{"instanceNumber":9\}/);
+      });
+    }
+  }
 });
 
 suite('A state directory in the other file format (JSON or journal)', () => {

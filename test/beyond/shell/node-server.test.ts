@@ -218,6 +218,10 @@ suite('NodeServer.start rejects, and leaves nothing open,', () => {
     const line = fs.readFileSync(path, 'utf8');
     fs.writeFileSync(path, `${line}${line.replace('"A"', '\0\0\0')}${line}`);
   };
+  const cut = (directory: string) => {
+    const path = saveJournal(directory, {});
+    fs.writeFileSync(path, fs.readFileSync(path, 'utf8').replaceAll('\t', ''));
+  };
   const corruptIds = (directory: string) => {
     saveJournal(directory, {});
     fs.writeFileSync(join(directory, 'A.ids'), '{');
@@ -231,6 +235,7 @@ suite('NodeServer.start rejects, and leaves nothing open,', () => {
     ['its directory is a file', replaceByFile, 'STORAGE', /another stateDirectory$/],
     ['its journal is corrupt', corrupt, 'STORAGE', /A\.journal cannot be used.*undo any change/],
     ['its journal has a gap', makeGap, 'STORAGE', /A\.journal cannot be used: .*line 2/],
+    ['its journal is cut', cut, 'STORAGE', /cannot be used: it has lost its end.*undo any change/],
     ['its journal is gone', lose, 'STATE_LOST', /missing.*move the file back/],
     ['its state is newer', write('A.json', '{"version":9}'), 'STORAGE', /that version instead$/],
     ['its storage ids are corrupt', corruptIds, 'STORAGE', /A\.ids cannot be used/],

@@ -1,12 +1,14 @@
 /** Tests how real programs handle journals that are truncated, swapped, migrated or corrupt. */
 import assert from 'node:assert/strict';
-import { copyFileSync, existsSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import { JournalFile } from '../../../src/beyond/shell/journal-file.ts';
+import { FILLER, filler } from '../../../src/beyond/store/journal-lines.ts';
 import {
   type Cluster,
+  client,
   prepareCluster,
   run,
   startCluster,
@@ -43,7 +45,7 @@ suite('A server with a journal', () => {
 
     const path = journalPath(cluster, 'A');
     const bytes = readFileSync(path);
-    truncateSync(path, bytes.indexOf(0) - 5); // torn; the zeros are preallocated space
+    writeFileSync(path, Buffer.from(bytes).fill(FILLER, bytes.indexOf(FILLER) - 5)); // a torn line
     await cluster.server('A').start();
     await cluster.server('A').kill();
 
@@ -71,6 +73,31 @@ suite('A server with a journal', () => {
       wrongCluster.stderr,
       /B\.journal cannot be used: its state belongs to cluster A B C, not B C/,
     );
+  });
+
+  test('refuses to start if its journal has lost a confirmed write', async (t) => {
+    const cluster = await startCluster(t, { flags: ['--store'] });
+    const write = async (uid: string, command: string) => {
+      const { code, stderr } = await client(cluster, uid, command, '--wait');
+      assert.equal(code, 0, stderr);
+    };
+    await write('C', 'set color old');
+    await cluster.server('C').interrupt();
+    await write('A', 'set color confirmed');
+    await cluster.server('B').kill();
+
+    const path = journalPath(cluster, 'B');
+    const bytes = readFileSync(path);
+    const inLine = bytes.indexOf('set color confirmed');
+    for (const offset of [inLine, bytes.lastIndexOf('\n', inLine) + 1]) {
+      for (const cut of [bytes.subarray(0, offset), Buffer.from(bytes).fill(0, offset)]) {
+        writeFileSync(path, cut);
+        assert.match(
+          await startAndGetError(cluster, 'B'),
+          /B\.journal cannot be used: it has lost its end: .*\nTo keep the data, .* --rejoin\n/s,
+        );
+      }
+    }
   });
 
   test('migrates from JSON with a notice, and then requires --journal', async (t) => {
@@ -109,7 +136,7 @@ suite('npm run journal', () => {
     const file = new JournalFile(temporaryDirectory(t), 'A');
     for (const state of generateStoreStates(5)) file.save(state);
     const bytes = readFileSync(file.path);
-    return { path: file.path, bytes: bytes.subarray(0, bytes.indexOf(0)) };
+    return { path: file.path, bytes: bytes.subarray(0, bytes.indexOf(FILLER)) };
   }
 
   /** Adds another line with a correct checksum. */
@@ -123,13 +150,16 @@ suite('npm run journal', () => {
     return Buffer.concat([bytes, Buffer.from(`{"checksum":"${checksum}",${rest}\n`)]);
   }
 
-  test('warns of a torn write, and rejects a corrupt, empty or unreadable file', async (t) => {
+  test('warns of a torn write, and rejects a cut, corrupt or unreadable file', async (t) => {
     const { path, bytes } = writeJournal(t);
     const print = async (content: Uint8Array) => {
       writeFileSync(path, content);
       return run(PRINTER, path);
     };
-    const torn = await print(bytes.subarray(0, -7));
+    const cut = await print(bytes.subarray(0, -7));
+    assert.equal(cut.code, 1);
+    assert.match(cut.stderr, /^error: .* cannot be used: it has lost its end: .*npm run rescue/);
+    const torn = await print(Buffer.concat([bytes.subarray(0, -7), filler(40)]));
     assert.equal(torn.code, 0);
     assert.match(
       torn.stdout,

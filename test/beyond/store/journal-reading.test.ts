@@ -5,7 +5,12 @@ import { suite, test } from 'node:test';
 import { JournalFile } from '../../../src/beyond/shell/journal-file.ts';
 import { readStateOnDisk } from '../../../src/beyond/shell/state-on-disk.ts';
 import { Journal, readUpToGap } from '../../../src/beyond/store/journal.ts';
-import { JournalGapError, readJournalEntries } from '../../../src/beyond/store/journal-lines.ts';
+import {
+  FILLER,
+  filler,
+  JournalGapError,
+  readJournalEntries,
+} from '../../../src/beyond/store/journal-lines.ts';
 import type { FileSystem } from '../../../src/shell/storage/state-directory.ts';
 import { type ServerState, stateAfterDiskLoss } from '../../../src/state.ts';
 import { run, temporaryDirectory } from '../../support/processes.ts';
@@ -21,18 +26,19 @@ const LINES = [1, 2, 3, 4, 5].map((number) => {
   const { line, piece } = journal.save(stateAt(number, { currentValue: `€${number}` }));
   return Buffer.from(line ?? piece?.bytes ?? []);
 });
-const INTACT = Buffer.concat([...LINES, Buffer.alloc(100)]);
+const INTACT = Buffer.concat([...LINES, filler(100)]);
 const endOfLine = (line: number): number => Buffer.concat(LINES.slice(0, line)).length;
-const zeroed = (from: number, to: number): Buffer => Buffer.from(INTACT).fill(0, from, to);
+const unwritten = (from: number, to: number): Buffer => Buffer.from(INTACT).fill(FILLER, from, to);
 
 suite('A journal that is read in chunks', () => {
   test('gives the same result for every chunk size, even if it is torn or damaged', () => {
     const corrupt = Buffer.from(INTACT).fill('x', endOfLine(4) + 30, endOfLine(4) + 31);
     const torn = [
-      zeroed(endOfLine(5) - 9, endOfLine(5)),
-      zeroed(endOfLine(4) + 5, endOfLine(4) + 9),
+      unwritten(endOfLine(5) - 9, endOfLine(5)),
+      unwritten(endOfLine(4) + 5, endOfLine(4) + 9),
     ];
-    for (const bytes of [INTACT, corrupt, ...torn, zeroed(endOfLine(2), endOfLine(3))]) {
+    const cut = INTACT.subarray(0, endOfLine(4));
+    for (const bytes of [INTACT, corrupt, cut, ...torn, unwritten(endOfLine(2), endOfLine(3))]) {
       const outcome = (size: number) => {
         try {
           return new Journal().load((offset) => bytes.subarray(offset, offset + size));
@@ -64,19 +70,19 @@ suite('A journal that is read in chunks', () => {
   });
 
   test('ends at its last whole line if its server appends between two chunks', () => {
-    const chunks = [zeroed(endOfLine(2), INTACT.length).subarray(0, endOfLine(3) + 10)];
+    const chunks = [unwritten(endOfLine(2), INTACT.length).subarray(0, endOfLine(3) + 10)];
     const { state } = new Journal().load((offset) => chunks.pop() ?? INTACT.subarray(offset));
     assert.deepEqual(state, stateAt(2, { currentValue: '€2' }));
   });
 });
 
 suite('A journal copy that was made while the server appended', () => {
-  test('is read up to a zero-filled gap by readUpToGap, but refused by a server', () => {
+  test('is read up to a gap by readUpToGap, but refused by a server', () => {
     for (const from of [endOfLine(2), endOfLine(2) + 20]) {
       for (let to = from + 2; to < endOfLine(4) - 1; to += 1) {
-        const { state, gap } = readUpToGap(zeroed(from, to));
+        const { state, gap } = readUpToGap(unwritten(from, to));
         assert.deepEqual([state, gap?.lineNumber], [stateAt(2, { currentValue: '€2' }), 3]);
-        assert.throws(() => new Journal().load(zeroed(from, to)), JournalGapError);
+        assert.throws(() => new Journal().load(unwritten(from, to)), JournalGapError);
       }
     }
   });
@@ -86,7 +92,7 @@ suite('A journal copy that was made while the server appended', () => {
       Buffer.from(INTACT).fill(byte, endOfLine(2) + 30, endOfLine(2) + 31);
     assert.throws(() => readUpToGap(changed(0x78)), /line 3 is corrupt/);
     assert.throws(() => readUpToGap(changed(0)), /line 3 is corrupt/);
-    assert.throws(() => readUpToGap(zeroed(30, 40)), /line 1 is corrupt/);
+    assert.throws(() => readUpToGap(unwritten(30, 40)), /line 1 is corrupt/);
   });
 
   test('is read with a warning by npm run rescue, but refused by readStateOnDisk', async (t) => {
@@ -95,7 +101,7 @@ suite('A journal copy that was made while the server appended', () => {
     for (const state of generateStoreStates(9)) file.save(state);
     const bytes = fs.readFileSync(file.path);
     const [from, to] = [...readJournalEntries(bytes)].slice(3).map(({ endsAt }) => endsAt);
-    fs.writeFileSync(file.path, bytes.fill(0, from, to));
+    fs.writeFileSync(file.path, bytes.fill(FILLER, from, to));
     assert.throws(() => readStateOnDisk(directory, 'A'), JournalGapError);
     const { code, stdout, stderr } = await run('src/programs/rescue.ts', directory, '--export');
     assert.equal(code, 0);
@@ -104,10 +110,26 @@ suite('A journal copy that was made while the server appended', () => {
   });
 });
 
+test('a journal that has lost its end is read with a warning by npm run rescue', async (t) => {
+  const directory = temporaryDirectory(t);
+  const file = new JournalFile(directory, 'A');
+  for (const state of generateStoreStates(9)) file.save(state);
+  fs.truncateSync(file.path, [...readJournalEntries(fs.readFileSync(file.path))][3]?.endsAt);
+  assert.throws(() => readStateOnDisk(directory, 'A'), /it has lost its end/);
+  const { code, stdout, stderr } = await run('src/programs/rescue.ts', directory, '--export');
+  assert.equal(code, 0);
+  assert.match(stdout, /^set key/);
+  assert.match(stderr, /^warning: .*A\.journal has lost its end at line 5,/);
+});
+
 suite('The lines of a journal stay short', () => {
   const TEXT = 'x'.repeat(8_000);
   const longestLineIn = (bytes: Uint8Array = new Uint8Array()): number =>
-    Math.max(...[...readJournalEntries(bytes)].map((entry) => entry.bytes.length));
+    Math.max(
+      ...[...readJournalEntries(Buffer.concat([bytes, filler(1)]))].map(
+        (entry) => entry.bytes.length,
+      ),
+    );
 
   test('even if the state has large nested records (leaderless mode) or long entries', () => {
     const record = (count: number, value: unknown) =>
@@ -116,7 +138,10 @@ suite('The lines of a journal stay short', () => {
     const state = stateAt(1, { kept: { instances, blocks: [Array(10).fill(TEXT), [], [1]] } });
     const { piece } = new Journal().save(state);
     assert.ok(longestLineIn(piece?.bytes) < 35_000);
-    assert.deepEqual(new Journal().load(piece?.bytes ?? INTACT).state, state);
+    assert.deepEqual(
+      new Journal().load(Buffer.concat([piece?.bytes ?? INTACT, filler(1)])).state,
+      state,
+    );
   });
 
   test('even if a single save replaces a large snapshot', () => {

@@ -1,6 +1,6 @@
 /**
  * Tests the journal in memory: its encoding of changes, its compaction, and its handling of torn or
- * corrupt data.
+ * damaged data.
  */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
@@ -10,7 +10,7 @@ import {
   Journal,
   type JournalWrite,
 } from '../../../src/beyond/store/journal.ts';
-import { readJournalEntries } from '../../../src/beyond/store/journal-lines.ts';
+import { FILLER, filler, readJournalEntries } from '../../../src/beyond/store/journal-lines.ts';
 import { LinkList } from '../../../src/beyond/store/link-list.ts';
 import { EMPTY_CHAIN } from '../../../src/chain.ts';
 import { UNTOUCHED } from '../../../src/composable-paxos.ts';
@@ -68,9 +68,20 @@ function saveAll(states: readonly ServerState[], ...limits: number[]): JournalWr
   return states.map((state) => journal.save(state));
 }
 
-function loadJournal(bytes: Uint8Array) {
-  return new Journal().load(bytes);
+/** Returns the file that has these lines. */
+function withFiller(lines: Uint8Array): Buffer {
+  return Buffer.concat([lines, filler(40)]);
 }
+
+function loadJournal(lines: Uint8Array) {
+  return new Journal().load(withFiller(lines));
+}
+
+function entriesOf(lines: Uint8Array) {
+  return [...readJournalEntries(withFiller(lines))];
+}
+
+const cutError = (line: number) => ({ message: new RegExp(`^it has lost its end: .* ${line}$`) });
 
 /** Returns the state after a JSON round trip. */
 function jsonRoundTrip(state: unknown): unknown {
@@ -98,7 +109,7 @@ suite('A journal line', () => {
   test('contains the whole state at first, and then the fields that have changed', () => {
     const promisedId = { number: 2, uid: 'B' };
     const [first, second] = saveAll([STATE, { ...STATE, promisedId, instanceNumber: 7 }]);
-    assert.deepEqual(parseLine(first as JournalWrite), { entry: 1, state: STATE });
+    assert.deepEqual(parseLine(first as JournalWrite), { version: 2, entry: 1, state: STATE });
     assert.deepEqual(parseLine(second as JournalWrite), {
       entry: 2,
       set: { promisedId, instanceNumber: 7 },
@@ -170,7 +181,7 @@ suite('A journal', () => {
         });
         if (index % 30 !== 0) continue;
         journal = new Journal(...limits); // its server is killed and restarted
-        journal.load(file.bytes);
+        journal.load(withFiller(file.bytes));
       }
       assert.equal(file.pieces.length > 2, limits.length > 1, `${file.pieces}`);
       if (limits[1] === 1_000) assert.ok(Math.max(...file.pieces) > 1, `${file.pieces}`);
@@ -216,18 +227,17 @@ suite('A journal', () => {
     const kept = { short: [1], long: list, deep: { empty: [], list: list.slice(0, 33) } };
     const [first] = saveAll([{ ...STATE, kept }]) as [JournalWrite];
     const bytes = bytesIn(first);
-    const entries = [...readJournalEntries(bytes)];
+    const entries = entriesOf(bytes);
     assert.ok(entries.length > 20, `${entries.length}`);
     assert.deepEqual(loadJournal(bytes).state, { ...STATE, kept });
     for (const [index, { endsAt, isPart }] of entries.entries()) {
       assert.ok(endsAt - (entries[index - 1]?.endsAt ?? 0) < 20_000);
       assert.equal(isPart, index < entries.length - 1);
       if (!isPart || index % 9 !== 0) continue;
-      assert.throws(() => loadJournal(bytes.slice(0, endsAt)), {
-        message: `line ${index + 2} is missing: the journal ends inside its checkpoint`,
-      });
-      const torn = { message: `line ${index + 2} is corrupt` };
-      assert.throws(() => loadJournal(bytes.slice(0, endsAt + 20)), torn);
+      for (const cut of [bytes.slice(0, endsAt), bytes.slice(0, endsAt + 20)]) {
+        assert.throws(() => new Journal().load(cut), cutError(index + 2));
+        assert.throws(() => loadJournal(cut), { message: `line ${index + 2} is corrupt` });
+      }
     }
   });
 
@@ -250,7 +260,7 @@ suite('A journal', () => {
     const [state] = generateStoreStates(20).slice(-1) as [ServerState];
     const bytes = bytesIn(new Journal().save(state));
     const journal = new Journal();
-    const loaded = journal.load(bytes).state as ServerState;
+    const loaded = journal.load(withFiller(bytes)).state as ServerState;
     assert.deepEqual(parseLine(journal.save(loaded)), { entry: 2 });
     const instanceNumber = loaded.instanceNumber + 1;
     const next = journal.save({ ...loaded, instanceNumber });
@@ -272,7 +282,7 @@ suite('The journal of a long log', () => {
     kept: savedForm,
   });
   const lineLengths = (bytes: Uint8Array): number[] => {
-    const ends = [...readJournalEntries(bytes)].map(({ endsAt }) => endsAt);
+    const ends = entriesOf(bytes).map(({ endsAt }) => endsAt);
     return ends.map((end, index) => end - (ends[index - 1] ?? 0));
   };
 
@@ -309,7 +319,7 @@ suite('The journal of a long log', () => {
   test('grows only by changed fields and new blocks of links after a restart', () => {
     const journal = new Journal();
     const [first] = saveAll([stateWithLog(log)]) as [JournalWrite];
-    const loaded = journal.load(bytesIn(first)).state as ServerState;
+    const loaded = journal.load(withFiller(bytesIn(first))).state as ServerState;
     const restored = new LinkList(BLOCK_LENGTH, loaded.kept as LinkList['savedForm']);
     const second = journal.save({ ...loaded, instanceNumber: 2, kept: restored.savedForm });
     assert.deepEqual(parseLine(second), {
@@ -349,57 +359,64 @@ suite('A loaded journal', () => {
   const states = generateStoreStates(9).slice(-4);
   const writes = saveAll(states);
   const bytes = concatWrites(writes);
-  const ends = [...readJournalEntries(bytes)].map(({ endsAt }) => endsAt);
+  const ends = entriesOf(bytes).map(({ endsAt }) => endsAt);
   const flipped = (bit: number) => {
     const damaged = Buffer.from(bytes);
     damaged.writeUInt8((bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7)), bit >> 3);
     return damaged;
   };
 
-  test('yields the state at its last complete line if truncated, or fails if it has none', () => {
-    for (let length = 0; length < bytes.length; length += 1) {
-      const lines = ends.filter((end) => end <= length).length;
-      const cut = bytes.subarray(0, length);
-      if (lines === 0)
-        assert.throws(() => loadJournal(cut), /^Error: (it is empty|line 1 is corrupt)/);
-      else {
-        const loaded = loadJournal(cut);
-        assert.deepEqual(loaded.state, jsonRoundTrip(states[lines - 1]));
-        assert.equal(loaded.soundBytes, ends[lines - 1]);
+  /** The length of `{"version":2,`. A change in these bytes may turn it into another version. */
+  const VERSION_BYTES = 13;
+  const lineAt = (offset: number) => ends.filter((end) => end <= offset).length + 1;
+
+  test('is refused if it is cut off, or reads as zeros, from any byte up to its filler', () => {
+    for (let offset = 0; offset <= bytes.length; offset += 1) {
+      const error =
+        offset < VERSION_BYTES ? /is empty|line 1 is corrupt/ : cutError(lineAt(offset));
+      const file = withFiller(bytes);
+      assert.throws(() => new Journal().load(file.subarray(0, offset)), error);
+      assert.throws(() => new Journal().load(file.fill(0, offset)), error);
+    }
+  });
+
+  test('keeps every line if only a part of its filler is cut off, or reads as zeros', () => {
+    const file = withFiller(bytes);
+    for (let offset = bytes.length + 1; offset < file.length; offset += 1) {
+      const zeroed = (to: number) => Buffer.from(file).fill(0, offset, to);
+      for (const rest of [file.subarray(0, offset), zeroed(file.length), zeroed(offset + 1)]) {
+        assert.equal(new Journal().load(rest).soundBytes, bytes.length);
       }
     }
   });
 
-  test('is refused if any bit has flipped, and the error names the line', () => {
-    for (let bit = 0; bit < 8 * bytes.length; bit += quickOrLong(55, 5)) {
-      const line = ends.filter((end) => end <= bit >> 3).length + 1;
-      assert.throws(() => loadJournal(flipped(bit)), { message: `line ${line} is corrupt` });
+  test('yields the state at its last complete line if filler replaces the rest', () => {
+    for (let length = ends[0] ?? 0; length < bytes.length; length += 1) {
+      const lines = lineAt(length) - 1;
+      assert.deepEqual(loadJournal(bytes.subarray(0, length)), {
+        state: jsonRoundTrip(states[lines - 1]),
+        soundBytes: ends[lines - 1],
+      });
     }
   });
 
-  test('detects torn and corrupt lines even if preallocated zeros follow them', () => {
-    const padding = Buffer.alloc(40);
-    const [first = 0] = ends;
-    for (let length = first; length < bytes.length; length += 1) {
-      const endsAt = ends.findLast((end) => end <= length);
-      assert.equal(
-        loadJournal(Buffer.concat([bytes.subarray(0, length), padding])).soundBytes,
-        endsAt,
-      );
-    }
-    for (let bit = 0; bit < 8 * bytes.length; bit += 31) {
-      const line = ends.filter((end) => end <= bit >> 3).length + 1;
-      const message = `line ${line} is corrupt`;
-      assert.throws(() => loadJournal(Buffer.concat([flipped(bit), padding])), { message });
-    }
-    for (let bit = 0; bit < 8 * padding.length; bit += 1) {
-      const damaged = Buffer.concat([bytes, padding]);
-      damaged.writeUInt8(1 << (bit & 7), bytes.length + (bit >> 3));
-      assert.equal(loadJournal(damaged).soundBytes, bytes.length);
+  test('is refused if any bit of a line has flipped, and the error names the line', () => {
+    for (let bit = 0; bit < 8 * bytes.length; bit += quickOrLong(55, 1)) {
+      const corrupt = { message: `line ${lineAt(bit >> 3)} is corrupt` };
+      const error = bit >> 3 < VERSION_BYTES ? /line 1 is corrupt|newer version/ : corrupt;
+      assert.throws(() => loadJournal(flipped(bit)), error);
     }
   });
 
-  test('ignores its last line if that line has zeroed sectors or is preceded by zeros', () => {
+  test('keeps every line if a bit inside its filler has flipped', () => {
+    for (let bit = 0; bit < 8 * 20; bit += 1) {
+      const damaged = withFiller(bytes);
+      damaged.writeUInt8(FILLER ^ (1 << (bit & 7)), bytes.length + (bit >> 3));
+      assert.equal(new Journal().load(damaged).soundBytes, bytes.length);
+    }
+  });
+
+  test('ignores its last line if any of its sectors are still filler', () => {
     const from = ends.at(-2) ?? 0;
     for (const size of [8, 16, 64]) {
       const sectors = Math.ceil((bytes.length - from) / size);
@@ -408,37 +425,33 @@ suite('A loaded journal', () => {
         for (let sector = 0; sector < sectors; sector += 1) {
           const at = from + size * sector;
           const end = Math.min(at + size, bytes.length);
-          if ((missing >> (sector % 8)) % 2 === 1) holed.fill(0, at, end);
+          if ((missing >> (sector % 8)) % 2 === 1) holed.fill(FILLER, at, end);
         }
-        for (const padding of [0, 1, 40]) {
-          assert.equal(loadJournal(Buffer.concat([holed, Buffer.alloc(padding)])).soundBytes, from);
+        for (const end of [filler(1), filler(40), Uint8Array.of(FILLER, 0, 0)]) {
+          assert.equal(new Journal().load(Buffer.concat([holed, end])).soundBytes, from);
         }
       }
     }
-    const withZerosBeforeLastLine = (zeros: number) =>
-      Buffer.concat([bytes.subarray(0, from), Buffer.alloc(zeros), bytes.subarray(from)]);
-    assert.equal(loadJournal(withZerosBeforeLastLine(40)).soundBytes, from);
-    const two = Buffer.concat([withZerosBeforeLastLine(40), bytes.subarray(from)]);
+    const late = Buffer.concat([withFiller(bytes.subarray(0, from)), bytes.subarray(from)]);
+    assert.equal(loadJournal(late).soundBytes, from);
+    const two = Buffer.concat([late, bytes.subarray(from)]);
     assert.throws(() => loadJournal(two), { message: `line ${ends.length} is corrupt` });
   });
 
-  test('is accepted with zeroed bytes in its last line, but not in an earlier line', () => {
+  test('is refused with zeros in any line, or with filler in a line before the last', () => {
     const [from = 0, to = 0] = ends.slice(-2);
+    const holed = (byte: number, at: number, size: number) =>
+      Buffer.from(bytes).fill(byte, at, at + size);
     for (const size of [2, 16, 64]) {
       for (let at = from; at + size < to; at += 7) {
-        const holed = Buffer.from(bytes).fill(0, at, at + size);
-        assert.deepEqual(loadJournal(holed).soundBytes, from);
+        assert.equal(loadJournal(holed(FILLER, at, size)).soundBytes, from);
+        assert.throws(() => loadJournal(holed(0, at, size)), cutError(ends.length));
       }
     }
-    // The file was made longer, but never filled.
-    const longer = Buffer.concat([bytes, Buffer.alloc(100)]);
-    assert.equal(loadJournal(longer).soundBytes, bytes.length);
-    assert.equal(
-      loadJournal(Buffer.concat([bytes.subarray(0, -1), Buffer.alloc(3)])).soundBytes,
-      from,
-    );
-    assert.throws(() => loadJournal(Buffer.from(bytes).fill(0, from - 20, from - 10)), /line 3/);
-    assert.throws(() => loadJournal(Buffer.from(bytes).fill(0, 5, 9)), /line 1/);
+    for (const byte of [FILLER, 0]) {
+      assert.throws(() => loadJournal(holed(byte, from - 20, 10)), /line 3 is corrupt/);
+      assert.throws(() => loadJournal(holed(byte, 25, 4)), /line 1 is corrupt/);
+    }
   });
 
   test('is refused if a line is missing, comes twice, or belongs to another journal', () => {

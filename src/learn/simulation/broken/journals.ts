@@ -26,16 +26,16 @@ export const JOURNAL_BUGS = defineBugs(['journal'], {
     skippedSaveSteps: [JOURNAL_STEP.syncBeforeLoad],
   },
   'torn-line-kept': {
-    description: 'a torn line is not truncated, and the next one is written after it',
+    description: 'a torn line is not erased, and the next one is written after it',
     invariants: [INVARIANT.liveness],
     faults: [FAULT.powerCuts, FAULT.failedSaves],
-    skippedSaveSteps: [JOURNAL_STEP.truncateTornLine],
+    skippedSaveSteps: [JOURNAL_STEP.eraseTornLine],
   },
   'written-behind-room': {
-    description: 'a restarted server appends after the unused preallocated zeros, not over them',
+    description: 'a restarted server appends after the unused filler, not over it',
     invariants: [INVARIANT.promisesOnlyGrow, INVARIANT.chainOnlyGrows, INVARIANT.liveness],
     faults: [FAULT.crashes, FAULT.powerCuts, FAULT.failedSaves],
-    skippedSaveSteps: [JOURNAL_STEP.truncatePreallocation],
+    skippedSaveSteps: [JOURNAL_STEP.reuseFiller],
   },
   'hole-taken-for-bad': {
     description:
@@ -45,7 +45,7 @@ export const JOURNAL_BUGS = defineBugs(['journal'], {
     skippedSaveSteps: [JOURNAL_STEP.tolerateMissingSectors],
   },
   'bad-line-cut-off': {
-    description: 'a damaged line is treated as torn, and everything after it is truncated',
+    description: 'a damaged line is treated as torn, and everything after it is erased',
     invariants: [INVARIANT.promisesOnlyGrow, INVARIANT.chainOnlyGrows],
     faults: [FAULT.bitFlips, FAULT.crashes, FAULT.messageLoss],
     skippedSaveSteps: [JOURNAL_STEP.rejectCorruptLine],
