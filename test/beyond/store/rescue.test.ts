@@ -86,7 +86,7 @@ suite('Rescue from surviving disks', () => {
     assert.deepEqual([recovered.newestServer, recovered.instanceNumber], ['C', 3]);
     assert.match(
       recovered.operatorNotes.join(),
-      /^these are the states of a quorum, but .* truncated/,
+      /^these are the states of a quorum, but an old copy/,
       'two of three are a quorum',
     );
     const alone = new RecoveredCluster([old]);
