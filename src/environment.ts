@@ -39,6 +39,8 @@ export interface Messenger {
   send(to: readonly Uid[], message: PeerMessage): void;
   /** Whether an accept message with this link is short enough to send. Default: true. */
   canCarry?(link: Link): boolean;
+  /** The peers that must still vouch for this server's state. Until then, no message passes. */
+  waitsFor?(): readonly Uid[];
   /** Sends one datagram to a client, which may have left by now. */
   reply(to: ClientAddress, message: Reply): void;
 }

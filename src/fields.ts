@@ -11,6 +11,7 @@ import {
   isStringMatching,
   isUid,
   type KnownServers,
+  orMissing,
   orNull,
   type Shape,
   validateFields,
@@ -144,6 +145,12 @@ export const CHAIN_SCHEMA = {
   forgottenUpTo: isCount,
 };
 
+export const isSaveCounts = withExpectedText(
+  'an object of counts',
+  (value: unknown): value is Readonly<Record<string, number>> =>
+    isRecord(value) && Object.values(value).every((count) => isCount(count)),
+);
+
 /** The other fields of a state file: its owner, its cluster and the acceptor's state. */
 const STATE_SCHEMA = {
   uid: isUid,
@@ -153,6 +160,7 @@ const STATE_SCHEMA = {
   promisedId: orNull(isLargeProposalId),
   acceptedId: orNull(isLargeProposalId),
   acceptedValue: orNull(isLink),
+  saves: orMissing(isSaveCounts),
 };
 
 /** Returns why a field of a state is invalid, or null. Relations between fields are not checked. */

@@ -9,6 +9,7 @@ export function messengerWith(messenger: Messenger, overrides: Partial<Messenger
     send: (to, message) => messenger.send(to, message),
     reply: (to, message) => messenger.reply(to, message),
     canCarry: (link) => messenger.canCarry?.(link) ?? true,
+    waitsFor: () => messenger.waitsFor?.() ?? [],
     olderThan: (minVersion) => messenger.olderThan?.(minVersion) ?? [],
     unheard: () => messenger.unheard?.() ?? [],
   };

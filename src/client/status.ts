@@ -59,6 +59,7 @@ export function StatusReports<TBase extends Constructor<Requests>>(Base: TBase) 
       });
       const { votesFrom } = this;
       const isRejoining = votesFrom === null || votesFrom > this.instanceNumber;
+      const waitsFor = this.environment.messenger.waitsFor?.() ?? [];
       this.reply(client, {
         type: 'status_report',
         requestId,
@@ -73,6 +74,7 @@ export function StatusReports<TBase extends Constructor<Requests>>(Base: TBase) 
         uptimeMs: now - this.#startedAtMs,
         heardMs: Object.fromEntries(heardMs),
         ...(isRejoining ? { rejoin: { votesFrom, isStuck: this.cannotRejoin } } : {}),
+        ...(waitsFor.length > 0 ? { waitsFor } : {}),
         reign: null, // the master's term, which `LeaderTracking` fills in
         log: null, // filled in by servers that store past links
       });

@@ -1,5 +1,5 @@
-/** The field `storageIds` of a datagram between servers, which holds the sender's `Claim`. */
-import { describeMismatch } from '../checks/mismatch.ts';
+/** The wire form of storage ids: the field `storageIds`, and the two messages of `vouching.ts`. */
+import { describeMismatch, withExpectedText } from '../checks/mismatch.ts';
 import {
   ANY_UID,
   isBoolean,
@@ -8,18 +8,21 @@ import {
   isRecordByUid,
   isStringMatching,
   isUid,
+  type KnownServers,
   orMissing,
   orNull,
+  validateKnownFields,
 } from '../checks/shapes.ts';
-import { type Claim, UNKNOWN_ID } from '../trouble/storage-ids.ts';
+import { isCount, isDigest } from '../fields.ts';
+import { type StorageIds, UNKNOWN_ID } from '../trouble/id-record.ts';
+import type { Claim } from '../trouble/storage-ids.ts';
+import type { StorageMessage } from '../trouble/vouching.ts';
 import type { DatagramFields } from './datagrams.ts';
-
-/** The types of the two datagrams that `storage-id-exchange.ts` sends. */
-export const STORAGE_QUERY = 'storage_query';
-export const STORAGE_REPORT = 'storage_report';
 
 const STORAGE_ID = '[0-9a-f]{8}|r[1-9][0-9]{0,15}';
 const EXPECTED_ID = 'a storage id like "1a2b3c4d"';
+/** A claim lists only voters, and a cluster has at most this many. */
+const MAX_CLAIMED_PEERS = 9;
 
 export const isStorageId = isStringMatching(new RegExp(`^(?:${STORAGE_ID})$`), EXPECTED_ID);
 /** Matches the ids that a server has recorded for its peers. */
@@ -30,22 +33,42 @@ export const isStorageIds = isRecordByUid(
 const isClaim = isObjectWithAtLeast({
   uid: isUid,
   id: orNull(isStorageId),
-  hasState: isBoolean,
-  predatesId: isBoolean,
+  peers: withExpectedText(
+    `the storage ids of at most ${MAX_CLAIMED_PEERS} servers`,
+    (value: unknown, uids: KnownServers): value is StorageIds =>
+      isStorageIds(value, uids) && Object.keys(value).length <= MAX_CLAIMED_PEERS,
+  ),
+  saves: isRecordByUid(isCount),
+  isNew: orMissing(isBoolean),
+  predatesId: orMissing(isBoolean),
   olderPeers: orMissing(isListOf(isUid)),
-  peers: isStorageIds,
 });
-
-/** A claim lists only voters, and a cluster has at most this many. */
-const MAX_CLAIMED_PEERS = 9;
 
 /** Returns the claim in a datagram, null if it has none, or else why the claim is invalid. */
 export function readClaim({ storageIds }: DatagramFields): Claim | null | string {
   if (storageIds === undefined) return null;
-  if (!isClaim(storageIds, ANY_UID)) {
-    return describeMismatch(isClaim, storageIds, ANY_UID, 'storageIds').text;
-  }
-  const count = Object.keys(storageIds.peers).length;
-  if (count <= MAX_CLAIMED_PEERS) return storageIds;
-  return `invalid storageIds.peers: expected at most ${MAX_CLAIMED_PEERS} servers, got ${count}`;
+  if (isClaim(storageIds, ANY_UID)) return storageIds;
+  return describeMismatch(isClaim, storageIds, ANY_UID, 'storageIds').text;
+}
+
+const STORAGE_MESSAGE_SCHEMA = {
+  question: orMissing(isDigest),
+  storageIds: isClaim,
+  voters: orMissing(isObjectWithAtLeast({ uids: isListOf(isUid), instanceNumber: isCount })),
+};
+
+export function isStorageMessage({ type }: DatagramFields): boolean {
+  return type === 'storage_query' || type === 'storage_report';
+}
+
+/** Returns the query or report in a datagram that `isStorageMessage`, or why it is invalid. */
+export function readStorageMessage(fields: DatagramFields): StorageMessage | string {
+  const problem = validateKnownFields(fields, STORAGE_MESSAGE_SCHEMA, ANY_UID);
+  return problem ?? (fields as unknown as StorageMessage);
+}
+
+/** Encodes a query or a report, with the fields that a reader's server expects in every message. */
+export function encodeStorageMessage(message: StorageMessage, cluster: string): Uint8Array {
+  const head = { type: message.type, cluster, instanceNumber: 1 };
+  return new TextEncoder().encode(JSON.stringify(Object.assign(head, message)));
 }

@@ -51,6 +51,7 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   'node --import tsx test/examples/last-seat.ts A plum': 'it runs until it is stopped',
   'node --import tsx test/examples/last-seat.ts B pear': 'it runs until it is stopped',
   'node --import tsx test/examples/last-seat.ts C fig': 'it runs until it is stopped',
+  'node --import tsx test/examples/last-seat.ts C kiwi': 'it runs until it is stopped',
   // `containers.long.ts` covers these without a container engine.
   'docker compose up --build --detach': 'it needs a container engine',
   'docker compose exec a node --import tsx client.ts A hello --wait --cluster /cluster.json':

@@ -82,7 +82,7 @@ const STOP = 'Ctrl-C';
 
 const VALUE_CHOSEN = [...cluster(), client('A hello --wait')];
 const KEY_SET = [...cluster('--store'), client('A "set color blue" --wait')];
-const MEMBERS = [...cluster('--members'), client('A hello --wait')];
+const MEMBERS = [...cluster('--members --new-cluster'), client('A hello --wait')];
 const BACKUPS = [
   ...KEY_SET,
   STOP,

@@ -74,7 +74,10 @@ test('a server without a key says that a client has one', async (t) => {
 suite('--any', () => {
   test('finds the only server of nine that runs', async (t) => {
     const cluster = await prepareCluster(t, { uids: [...'ABCDEFGHI'], flags: ['--members'] });
-    await cluster.server('E').start();
+    const quorum = [...'ABCDE'].map((uid) => cluster.server(uid));
+    await Promise.all(quorum.map((server) => server.start()));
+    await cluster.waitFor('the founding', () => !cluster.server('E').isNew);
+    await Promise.all(quorum.slice(0, -1).map((server) => server.kill()));
     for (const action of ['--status', '--members', '--read --local']) {
       for (let run = 0; run < 3; run += 1) {
         const exit = await client(cluster, '--any', ...action.split(' '));
@@ -100,8 +103,9 @@ suite('--any', () => {
   });
 
   test('sends no value to a rejoining server, which would refuse it', async (t) => {
-    const cluster = await prepareCluster(t);
-    await Promise.all([cluster.server('A').start(), cluster.server('C').start('--rejoin')]);
+    const cluster = await startCluster(t);
+    await Promise.all(['B', 'C'].map((uid) => cluster.server(uid).kill()));
+    await cluster.server('C').start('--rejoin', '--state-dir', join(cluster.directory, 'empty'));
     for (let run = 0; run < 8; run += 1) assertPrints(await client(cluster, '--any', 'x'), /^$/);
     await cluster.server('C').interrupt();
     assert.doesNotMatch(JSON.stringify(cluster.server('C').events), /"propose"/);

@@ -74,8 +74,8 @@ suite('A client that times out', () => {
   });
 
   test('reports the missing quorum if only one server is up', async (t) => {
-    const cluster = await prepareCluster(t);
-    await cluster.server('B').start();
+    const cluster = await startCluster(t);
+    await Promise.all(['A', 'C'].map((uid) => cluster.server(uid).kill()));
     const noQuorumPattern = /\(only B answers, but a quorum is 2 of 3 servers\); check .*UDP\n$/;
     for (const args of [
       ['B', 'hello', '--wait'],

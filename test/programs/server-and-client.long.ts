@@ -220,12 +220,13 @@ suite('A server exits with an error if', () => {
 
   test('the state file cannot grow (and the server sends no unsaved proposal)', async (t) => {
     const cluster = await startCluster(t, { uids: ['A', 'B'] });
-    await cluster.propose('A', 'first'); // from now on, A starts without writing a file
-    await cluster.waitFor('agreement', () => cluster.agreesOn('first'));
+    const long = 'x'.repeat(2_000); // from now on, only the state file is above 1 KiB
+    await cluster.propose('A', long);
+    await cluster.waitFor('agreement', () => cluster.agreesOn(long));
     await cluster.server('A').interrupt();
     const states = cluster.states();
     const flags = ['--cluster', cluster.clusterFile, '--state-dir', cluster.stateDirectory];
-    const program = startOnFullDisk(['A', ...flags]);
+    const program = startOnFullDisk(['A', ...flags], 1);
     await program.waitForOutput(/ start +#/);
     await cluster.propose('A', 'hello');
     const exit = await program.end();
@@ -358,8 +359,9 @@ function assertFails({ code, stdout, stderr }: Exit, exitCode: number, pattern: 
 }
 
 /** Starts a server that cannot write a byte into any file, even as root. */
-function startOnFullDisk(args: readonly string[]): Program {
-  const node = ['bash', '-c', 'trap "" XFSZ; ulimit -f 0; exec "$0" "$@"', process.execPath];
+function startOnFullDisk(args: readonly string[], maxKiB = 0): Program {
+  const script = `trap "" XFSZ; ulimit -f ${maxKiB}; exec "$0" "$@"`;
+  const node = ['bash', '-c', script, process.execPath];
   return new Program('server.ts', args, { node });
 }
 

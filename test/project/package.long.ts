@@ -290,16 +290,21 @@ suite('The installed npm package', () => {
       }
       return assert.fail(`node ${uid} has exited without an answer`);
     };
-    const [plum, pear] = await withDeadline(
-      'two bookings',
-      Promise.all([book('A', 'plum'), book('B', 'pear')]),
+    const bookings = await withDeadline(
+      'three bookings',
+      Promise.all([book('A', 'plum'), book('B', 'pear'), book('C', 'fig')]),
     );
-    const [winner, loser] = plum.line.startsWith('sorry') ? [pear, plum] : [plum, pear];
+    const winner = bookings.find(({ line }) => !line.startsWith('sorry')) ?? assert.fail();
     assert.equal(winner.line, `${winner.customer} has the seat`);
-    assert.equal(loser.line, `sorry, ${loser.customer}: ${winner.line}`);
-    winner.node.kill('SIGKILL');
-    const fig = await withDeadline('the third booking', book('C', 'fig'));
-    assert.equal(fig.line, `sorry, fig: ${winner.line}`);
+    for (const { customer, line } of bookings.filter((booking) => booking !== winner)) {
+      assert.equal(line, `sorry, ${customer}: ${winner.line}`);
+    }
+    for (const { node } of new Set([winner, bookings[2]])) {
+      node.kill('SIGKILL');
+      await once(node, 'exit');
+    }
+    const kiwi = await withDeadline('the fourth booking', book('C', 'kiwi'));
+    assert.equal(kiwi.line, `sorry, kiwi: ${winner.line}`);
   });
 
   test('can be imported by another program to run three replicas', async () => {

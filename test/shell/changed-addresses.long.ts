@@ -136,7 +136,7 @@ async function keepWriting(
   for (const uid of uids) records.set(uid.toLowerCase(), `127.0.0.${AT_FIRST[uid]}`);
   const options = { cluster: CLUSTER, stateDirectory: temporaryDirectory(t), onWarning: () => {} };
   const nodes = await Promise.all(
-    uids.map((uid) => startNode({ ...options, uid, machine: COUNTER, ...(key && { key }) })),
+    uids.map((uid) => startNode({ ...options, uid, machine: COUNTER, newCluster: true, key })),
   );
   const writeAtEach = () =>
     Promise.all(nodes.map(({ propose }) => propose(1, { timeoutMs: RESUME_WITHIN_MS })));
@@ -177,10 +177,10 @@ suite('Nodes that hear each other start no lookup, which could stall their progr
 async function timeMove(t: TestContext, { records }: FakeNetwork, place: number, lagMs: number) {
   for (const uid of 'ABC') records.set(uid.toLowerCase(), `127.0.0.${AT_FIRST[uid]}`);
   const options = { cluster: CLUSTER, stateDirectory: temporaryDirectory(t), onWarning: () => {} };
-  const start = (uid: Uid, listen: string) =>
-    startNode({ ...options, uid, listen, key: KEY, machine: COUNTER });
-  const a = await start('A', '127.0.0.1:1234');
-  let b = await start('B', '127.0.0.2:1234');
+  const start = (uid: Uid, listen: string, newCluster = false) =>
+    startNode({ ...options, uid, listen, newCluster, key: KEY, machine: COUNTER });
+  const a = await start('A', '127.0.0.1:1234', true);
+  let b = await start('B', '127.0.0.2:1234', true);
   try {
     await a.propose(1, { timeoutMs: RESUME_WITHIN_MS });
     await b.close();

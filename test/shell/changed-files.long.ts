@@ -128,8 +128,8 @@ function resetWithOtherId(server: Server): void {
 }
 
 function editIds({ idPath }: Server, change: object): void {
-  const { checksum: _, ...record } = JSON.parse(fs.readFileSync(idPath, 'utf8'));
-  fs.writeFileSync(idPath, withChecksum({ ...record, ...change }));
+  const { checksum: _, version, ...record } = JSON.parse(fs.readFileSync(idPath, 'utf8'));
+  fs.writeFileSync(idPath, withChecksum({ ...record, ...change }, version));
 }
 
 function systemError(code: string): Error {
@@ -259,7 +259,7 @@ class Server extends BaseServer<BaseOptions> {
   stop(): Promise<void> {
     return new Promise((resolve) => {
       this.#onStopped = resolve;
-      this.retireReplica(this.#replica, this.turns, resolve);
+      this.retireReplica(this.turns, resolve);
     });
   }
 
@@ -292,6 +292,9 @@ class Server extends BaseServer<BaseOptions> {
   protected override get stateFile() {
     const file = new this.#kind.File(this.options.stateDirectory, 'A', this.system);
     this.path = file.path;
+    // Without its save counts, a saved state equals the one that another program writes.
+    const save = file.save.bind(file);
+    file.save = ({ saves: _, ...state }) => save(state);
     return file;
   }
 

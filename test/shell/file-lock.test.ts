@@ -8,7 +8,6 @@ import { Server } from 'node:net';
 import { constants } from 'node:os';
 import { join, relative } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
-import type { NodeError } from '../../src/exports/index.ts';
 import { removeTree } from '../../src/programs/common/remove-tree.ts';
 import { lockFiles } from '../../src/shell/storage/file-lock.ts';
 import { longTest } from '../support/extent.ts';
@@ -87,34 +86,33 @@ function failToLock(t: TestContext, platform: NodeJS.Platform, fields: object): 
 }
 
 for (const [platform, error, result] of [
-  ['linux', { code: 'EAFNOSUPPORT' }, 'warns'],
-  ['linux', { code: 'EPERM' }, 'warns'],
-  ['linux', { code: 'EACCES' }, 'warns'],
+  ['linux', { code: 'EAFNOSUPPORT' }, 'offers --external-lock'],
+  ['linux', { code: 'EPERM' }, 'offers --external-lock'],
+  ['linux', { code: 'EACCES' }, 'offers --external-lock'],
   ['linux', { code: 'EMFILE' }, 'refuses'],
   ['linux', { code: 'ENOMEM' }, 'refuses'],
-  ['darwin', { code: 'ENOTSUP' }, 'warns'],
-  ['darwin', { code: 'UNKNOWN', errno: -constants.errno.EOPNOTSUPP }, 'warns'],
+  ['darwin', { code: 'ENOTSUP' }, 'offers --external-lock'],
+  ['darwin', { code: 'UNKNOWN', errno: -constants.errno.EOPNOTSUPP }, 'offers --external-lock'],
   ['darwin', { code: 'EACCES' }, 'refuses'],
   ['darwin', { code: 'EAGAIN' }, 'refuses'],
-  ['aix', { code: 'any error' }, 'warns'],
+  ['aix', { code: 'any error' }, 'offers --external-lock'],
 ] as const) {
   test(`lockFiles ${result} on ${platform} with ${error.code}`, async (t) => {
     failToLock(t, platform, error);
-    const locking = lockFiles(temporaryDirectory(t), 'A');
-    if (result === 'refuses') return assert.rejects(locking, /the files of A/);
-    const lock = await locking;
-    lock.close();
-    assert.notEqual(lock.warning, null);
+    const directory = temporaryDirectory(t);
+    await assert.rejects(lockFiles(directory, 'A'), /the files of A/);
+    const locking = lockFiles(directory, 'A', /* hasExternalLock */ true);
+    if (result === 'refuses') await assert.rejects(locking, /the files of A/);
+    else (await locking).close();
   });
 }
 
-test('a node that can get no lock warns once, and runs', async (t) => {
+test('a node that can get no lock starts only with the option externalLock', async (t) => {
   const { start } = await prepareNodes(t, 'A');
   failToLock(t, process.platform, { code: 'ENOTSUP' });
-  const warnings: NodeError[] = [];
-  const node = await start('A', COUNTER, { onWarning: (warning) => warnings.push(warning) });
+  await assert.rejects(start('A', COUNTER), { code: 'STORAGE', message: /externalLock: true/ });
+  const node = await start('A', COUNTER, { externalLock: true });
   assert.equal(await node.propose(5, PATIENT), 5);
-  assert.equal(warnings.filter(({ message }) => message.includes('no lock')).length, 1);
 });
 
 test(

@@ -40,7 +40,7 @@ test(
       return server;
     };
     await machines.run(1, `echo '{"A":"10.0.0.1:1234"}' > cluster.json`);
-    const first = await start(1, 'A --cluster cluster.json');
+    const first = await start(1, 'A --cluster cluster.json --new-cluster');
     const joined = await start(2, 'D --join A=10.0.0.1:1234 --listen 10.0.0.2:1234');
     first.signal('SIGINT');
     await first.exitCode;

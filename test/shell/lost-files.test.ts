@@ -1,4 +1,5 @@
 /** Every combination of a server's files: it runs with its votes, or it is never counted. */
+
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +12,9 @@ import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { removeTree } from '../../src/programs/common/remove-tree.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
 import { StorageIdFile } from '../../src/shell/storage/storage-id-file.ts';
-import { type Claim, StorageIdCheck, WrongStorageError } from '../../src/trouble/storage-ids.ts';
+import type { ServerState } from '../../src/state.ts';
+import { type Claim, WrongStorageError } from '../../src/trouble/storage-ids.ts';
+import { Vouching } from '../../src/trouble/vouching.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
 const KINDS = [
@@ -22,34 +25,49 @@ const KINDS = [
 ] as const;
 type Kind = (typeof KINDS)[number];
 
-/** `early` is the file as it was before the first vote. Only `B.ids` exists by then. */
+/** `early` is the file as it was before the first vote, when only ids and stamp exist. */
 type Condition = 'present' | 'missing' | 'empty' | 'early';
 type Conditions = Readonly<Record<string, Condition>>;
 
+/** Starts B, and returns how it asks its peers and hears their answers. */
 function start([, Replica, File]: Kind, directory: string) {
-  const storage = new File(directory, 'B');
+  const file = new File(directory, 'B');
+  const storage = {
+    load: () => vouching.load(file),
+    save: (state: ServerState) => vouching.save(file, state),
+  };
   const replica = new Replica('B', ['A', 'B', 'C'], { ...offlineEnvironment(null), storage });
-  const check = new StorageIdCheck(replica, new StorageIdFile(directory, 'B'), Math.random);
-  check.discardStaleId();
+  const vouching: Vouching = new Vouching(replica, new StorageIdFile(directory, 'B'), {
+    clock: { after: () => ({ cancel() {} }) },
+    random: Math.random,
+    isJoining: false,
+    send() {},
+    isQuorumEnough: () => false,
+    onVouched() {},
+    onRefused(error) {
+      throw error;
+    },
+  });
   replica.start();
-  check.claim();
-  return { replica, check };
+  vouching.start();
+  for (const peer of ['A', 'C']) vouching.takeWordOf(peer);
+  return { replica, vouching };
 }
 
 /** Starts B, and shows it the claim of a peer. */
 function outcomeOf(kind: Kind, directory: string, peerClaim: Claim): string {
-  let check: StorageIdCheck;
+  let vouching: Vouching;
   try {
-    ({ check } = start(kind, directory));
+    ({ vouching } = start(kind, directory));
   } catch {
     return 'does not start';
   }
   try {
-    check.verify(peerClaim.uid, peerClaim);
+    vouching.admit(peerClaim.uid, peerClaim);
     return 'runs';
   } catch (error) {
     assert.ok(error instanceof WrongStorageError);
-    return error.missingId === peerClaim.peers['B'] ? 'is told its id' : 'is refused';
+    return error.problem === 'missing id' ? 'is told its id' : 'is refused';
   }
 }
 
@@ -57,9 +75,7 @@ function expectedOutcome(files: Conditions): string {
   const state = files['B.journal'] ?? files['B.json'];
   if (state === 'present') {
     if (files['B.mark'] === 'present') return 'runs';
-    if (files['B.ids'] === 'present') return 'runs';
-    // A wiped server that died just after its first save has these files. It must not get its id.
-    if (files['B.ids'] === 'early') return 'is refused';
+    if (files['B.ids'] === 'present' || files['B.ids'] === 'early') return 'runs';
     return files['B.ids'] === 'empty' ? 'does not start' : 'is told its id';
   }
   const hasTraces = [state, files['B.json'], files['B.mark']].some((file) => file !== 'missing');
@@ -80,16 +96,16 @@ function readFiles(directory: string): Map<string, Buffer> {
 for (const kind of KINDS) {
   test(`${kind[0]} votes only with its state, whichever of its files are lost`, (t) => {
     const directory = temporaryDirectory(t);
-    const { replica, check } = start(kind, directory);
+    const { replica, vouching } = start(kind, directory);
     const early = readFiles(directory);
-    assert.deepEqual([...early.keys()], ['B.ids']);
+    assert.deepEqual([...early.keys()], ['B.ids', 'B.stamp']);
     const proposalId = { number: 2, uid: 'A' };
     replica.receive('A', { type: 'prepare', instanceNumber: 1, proposalId });
-    const claim = check.claim();
+    const claim = vouching.claim();
     const peerClaim = { ...claim, uid: 'A', id: '0a1b2c3d', peers: { B: claim.id ?? '' } };
     const present = readFiles(directory);
 
-    for (const files of combinations([...present.keys()])) {
+    for (const files of combinations([...present.keys()].filter((name) => name !== 'B.stamp'))) {
       for (const [name, condition] of Object.entries(files)) {
         const path = join(directory, name);
         const bytes = (condition === 'early' ? early : present).get(name) ?? '';
@@ -106,10 +122,10 @@ test('a state keeps its id if the file of ids is that of another state', (t) => 
   const [own, other] = [temporaryDirectory(t), temporaryDirectory(t)];
   const [kind] = KINDS;
   const [id] = [own, other].map((directory) => {
-    const { replica, check } = start(kind, directory);
+    const { replica, vouching } = start(kind, directory);
     replica.submit('a value');
-    return check.claim().id;
+    return vouching.claim().id;
   });
   writeFileSync(join(own, 'B.ids'), readFileSync(join(other, 'B.ids')));
-  assert.equal(start(kind, own).check.claim().id, id);
+  assert.equal(start(kind, own).vouching.claim().id, id);
 });

@@ -20,8 +20,6 @@ const KINDS: readonly (readonly string[])[] = [
   ['--master', '--journal'],
   ['--store'],
   ['--store', '--master'],
-  ['--members'],
-  ['--members', '--store', '--master'],
   ['--leaderless'],
   ['--leaderless', '--thrifty'],
 ];
@@ -65,11 +63,11 @@ for (const [index, flags] of KINDS.entries()) {
     await cluster.server('C').start(...key);
     const refusedFirst = await first.end();
     assert.equal(refusedFirst.code, 1, refusedFirst.stdout);
-    assert.match(refusedFirst.stderr, /^error: server B.* C has recorded votes from it/);
+    assert.match(refusedFirst.stderr, /^error: server B.* C remembers an earlier state of it/);
 
     const refusedLast = await startEmpty(t, cluster, 'A', ...key).end();
     assert.equal(refusedLast.code, 1, refusedLast.stdout);
-    assert.match(refusedLast.stderr, /^error: server A.* C has recorded votes from it/);
+    assert.match(refusedLast.stderr, /^error: server A.* C remembers an earlier state of it/);
   });
 }
 
@@ -95,7 +93,7 @@ test('a server that rejoined after losing its disk cannot start from the old dis
   assert.equal(code, 1);
   assert.match(
     stderr,
-    /^error: server B stops: this server's state was lost or replaced: A has recorded votes/,
+    /^error: server B stops: its state is outdated: A knows that it has rejoined/,
   );
 });
 

@@ -71,7 +71,9 @@ test(
     await cluster.kill();
     renameSync(cluster.stateDirectory, join(cluster.directory, 'safe'));
     copyTree(rescued, cluster.stateDirectory);
-    await Promise.all([a2.start(), d.start()]);
+    await cluster.start();
+    for (const { program } of cluster.servers) await program.waitForOutput(/the wait is over/);
+    await e.kill();
     await assertValue(cluster, d, 'rescued');
 
     // Now the rescued file is older. Of the next quorum, only A2 has voted for this write.

@@ -103,29 +103,23 @@ test('a server that has only its state file prints shell commands that keep it',
   await cluster.server('B').kill();
   removeState(cluster, 'B', 'ids', 'mark');
   const refusal = await startAndExpectRefusal(cluster, 'B');
-  assert.match(refusal, /state is intact.*\n.*split brain.*\nTo keep the data/);
-  await runCommands(t, commandsAfter(refusal, /^To keep the data/));
+  assert.match(refusal, /storage id was missing.*\nTo keep the data/);
+  const b = await runCommands(t, commandsAfter(refusal, /^To keep the data/));
+  await b.waitForOutput(/the wait is over/);
   await cluster.server('C').kill();
   assert.match(await set(cluster, 'B', 'kept'), /instance 4/);
 });
 
-test('a new cluster keeps its data if a server returns from the old one', async (t) => {
+test('after a reset that has missed a server, the advice starts over with all', async (t) => {
   const cluster = await startClusterWithData(t);
+  await Promise.all(['A', 'B'].map((uid) => cluster.server(uid).kill()));
+  for (const uid of ['A', 'B']) removeState(cluster, uid, 'json', 'mark', 'ids', 'stamp');
+  const refusal = await startAndExpectRefusal(cluster, 'A');
+  assert.match(refusal, /If you have reset the cluster but missed C/);
   await cluster.kill();
-  const oldDirectory = join(cluster.directory, 'old');
-  renameSync(cluster.stateDirectory, oldDirectory);
-  for (const uid of ['A', 'B']) await cluster.server(uid).start();
-  await set(cluster, 'A', 'new');
-  await cluster.server('C').start('--state-dir', oldDirectory);
-  const { stderr } = await cluster.server('A').program.end();
-  assert.match(
-    stderr,
-    /If A has the old files instead, take the next step.*\nIf the state is lost/,
-  );
-  assert.match(stderr, /stop C, set aside only its files.*--rejoin.*To start over/s);
-  await cluster.kill();
-  await cluster.start();
-  assert.match((await client(cluster, 'C', '--read')).stdout, /new/);
+  await runCommands(t, commandsAfter(refusal, /^To start over/));
+  for (const uid of ['B', 'C']) await cluster.server(uid).start();
+  assert.match(await set(cluster, 'A', 'new'), /instance 1,/);
 });
 
 test('a member that lost its state prints shell commands that replace it', async (t) => {
@@ -150,7 +144,7 @@ test('if all servers wait to rejoin, they report it and explain how to start ove
   assert.match((await client(cluster, 'A', '--status')).stdout, /cannot rejoin/);
   await cluster.kill();
   await runCommands(t, commandsAfter(program.stdout, /^To start over/));
-  await cluster.server('B').start();
+  for (const uid of ['B', 'C']) await cluster.server(uid).start();
   assert.match(await set(cluster, 'A', 'again'), /instance 1,/);
 });
 

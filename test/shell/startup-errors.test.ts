@@ -17,15 +17,11 @@ import { adviceToStartOver } from '../../src/shell/recovery-advice.ts';
 import { wrapAdvice } from '../../src/shell/runtime/advice.ts';
 import { adviceOf } from '../../src/shell/runtime/failure.ts';
 import { shellQuote } from '../../src/shell/runtime/invocation.ts';
-import {
-  adviceAfterStop,
-  explainLostState,
-  explainUnusableState,
-} from '../../src/shell/startup-errors.ts';
+import { adviceAfterStop, explainUnusableState } from '../../src/shell/startup-errors.ts';
 import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
 import { FilesTakenError } from '../../src/shell/storage/own-files.ts';
 import { stateAfterDiskLoss } from '../../src/state.ts';
-import { WrongStorageError } from '../../src/trouble/storage-ids.ts';
+import { type StorageProblem, WrongStorageError } from '../../src/trouble/storage-ids.ts';
 import { NEEDS_SPECIAL_FILES, NEEDS_SYMLINKS } from '../support/platform.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
@@ -257,17 +253,6 @@ suite('The error of a server that cannot start from its saved state', () => {
     }
   });
 
-  test('says that its own files may be the old ones only if it has any', (t) => {
-    const directory = temporaryDirectory(t);
-    const options = readServerOptions(['A', '--state-dir', directory]);
-    const advice = (isFromFiles: boolean) =>
-      adviceOf(explainLostState('B', options, isFromFiles)).join('\n');
-    assert.match(advice(true), /wrong directory.*right one if the servers share it/);
-    assert.doesNotMatch(advice(true) + advice(false), /A has the old files/);
-    new JsonStateFile(directory, 'A').save(state);
-    assert.match(advice(false), /If A has the old files instead.*\nIf the state is lost/);
-  });
-
   test('advises renaming a corrupt journal and rejoining, also if peers use JSON', (t) => {
     const directory = temporaryDirectory(t);
     for (const uid of ['B', 'C']) new JsonStateFile(directory, uid).save({ ...state, uid });
@@ -333,46 +318,45 @@ for (const name of ['A.json', 'A.journal']) {
   });
 }
 
-suite('A server whose peer knows it by another storage id warns of a split brain', () => {
+suite('A server that a peer refuses warns of a split brain', () => {
+  const refusal = (problem: StorageProblem, mayHaveVoted: boolean) =>
+    Object.assign(new WrongStorageError(problem, 'B', '0123abcd'), { mayHaveVoted });
   const REMEDIES = [
     ['--journal', '--rejoin'],
     ['--members', '--remove A'],
     ['--leaderless', 'Export and import'],
   ] as const;
   for (const [flag, remedy] of REMEDIES) {
-    test(`before "${remedy}", if it has a state`, (t) => {
-      const directory = temporaryDirectory(t);
-      const options = readServerOptions(['A', flag, '--state-dir', directory]);
-      const advise = (id: string | null) =>
-        adviceAfterStop(new WrongStorageError('B', id), options).join('\n');
-      assert.doesNotMatch(advise(null), /split brain/);
-      writeFileSync(join(directory, 'A.journal'), '');
-      for (const missingId of [null, '0123abcd']) {
-        const [beforeRemedy = '', ...rest] = advise(missingId).split(remedy);
+    test(`before "${remedy}", if it has voted`, (t) => {
+      const options = readServerOptions(['A', flag, '--state-dir', temporaryDirectory(t)]);
+      for (const problem of ['old copy', 'other state', 'missing id'] as const) {
+        const advise = (mayHaveVoted: boolean) =>
+          adviceAfterStop(refusal(problem, mayHaveVoted), options).join('\n');
+        assert.doesNotMatch(advise(false), /split brain/);
+        const [beforeRemedy = '', ...rest] = advise(true).split(remedy);
         assert.notEqual(rest.length, 0);
-        assert.match(beforeRemedy, /^A has run .* split brain.*stops in the same way/s);
+        assert.match(beforeRemedy, /^If A has voted .* split brain/s);
       }
     });
   }
 
   test('on a screen of 80 by 24, which also shows the error and the next prompt', (t) => {
     const directory = temporaryDirectory(t);
-    writeFileSync(join(directory, 'B.json'), '{}');
-    const error = new WrongStorageError('A');
-    const advice = adviceAfterStop(error, readServerOptions(['B', '--state-dir', directory]));
-    const rows = [`error: server B stops: ${error.message}`, ...advice].flatMap((paragraph) => {
+    writeFileSync(join(directory, 'A.json'), '{}');
+    const error = refusal('other state', true);
+    const advice = adviceAfterStop(error, readServerOptions(['A', '--state-dir', directory]));
+    const rows = [`error: server A stops: ${error.message}`, ...advice].flatMap((paragraph) => {
       return wrapAdvice(paragraph, 80);
     });
     assert.match(rows.join('\n'), /split brain/);
     assert.ok(rows.length <= 23, rows.join('\n'));
   });
 
-  test('as a node, before the option rejoin, if it has a state', (t) => {
-    const directory = temporaryDirectory(t);
-    const options = readServerOptions(['A', '--state-dir', directory]);
-    const advise = () => explainFailure(new WrongStorageError('B'), options).message;
-    assert.doesNotMatch(advise(), /split brain/);
-    writeFileSync(join(directory, 'A.journal'), '');
-    assert.match(advise(), /split brain.*stops in the same way.*To keep the data.*rejoin: true/);
+  test('as a node, before the option rejoin, if it has voted', (t) => {
+    const options = readServerOptions(['A', '--state-dir', temporaryDirectory(t)]);
+    const advise = (mayHaveVoted: boolean) =>
+      explainFailure(refusal('old copy', mayHaveVoted), options).message;
+    assert.doesNotMatch(advise(false), /split brain/);
+    assert.match(advise(true), /split brain.*To keep the data.*rejoin: true/);
   });
 });

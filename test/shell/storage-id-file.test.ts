@@ -1,21 +1,18 @@
-/** The parts of the storage id check that need a real file or timers. */
+/** The parts of the storage id check that need a real file. */
+
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
-import { StorageIdExchange } from '../../src/shell/net/storage-id-exchange.ts';
+import { withChecksum } from '../../src/shell/storage/json-state-file.ts';
 import { StorageIdFile } from '../../src/shell/storage/storage-id-file.ts';
-import { StorageIdCheck, WrongStorageError } from '../../src/trouble/storage-ids.ts';
+import { createRecord } from '../../src/trouble/id-record.ts';
+import { copyTree } from '../support/copy.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 
 suite('StorageIdFile', () => {
-  const record = {
-    id: '0a1b2c3d',
-    hasState: true,
-    predatesId: false,
-    olderPeers: ['C'],
-    peers: { B: 'r3' },
-  };
+  const fields = { isNew: false, hasState: true, olderPeers: ['C'], peers: { B: 'r3' } };
+  const record = createRecord('0a1b2c3d', fields);
 
   test('loads what was saved, and throws on a wrong checksum or a newer format version', (t) => {
     const directory = temporaryDirectory(t);
@@ -25,7 +22,7 @@ suite('StorageIdFile', () => {
     assert.deepEqual(new StorageIdFile(directory, 'A').load(), record);
     writeFileSync(file.path, readFileSync(file.path, 'utf8').replace('r3', 'r4'));
     assert.throws(() => file.load(), /checksum is wrong/);
-    writeFileSync(file.path, '{"version":2}');
+    writeFileSync(file.path, '{"version":3}');
     assert.throws(() => file.load(), /newer version/);
   });
 
@@ -44,29 +41,28 @@ suite('StorageIdFile', () => {
     assert.equal(file.hasState, true);
     assert.deepEqual(file.loadPeersWithoutId(), ['B', 'C2']);
   });
-});
 
-test('StorageIdExchange throws if a late reply shows that the disk was wiped', async (t) => {
-  const storage = new StorageIdFile(temporaryDirectory(t), 'B');
-  const voter = { uid: 'B', uids: ['A', 'B'], quorum: 2, isAllowedToVote: true, votesFrom: 1 };
-  const check = new StorageIdCheck(voter, storage, Math.random);
-  const send = t.mock.fn();
-  const exchange = new StorageIdExchange({
-    check,
-    storage,
-    cluster: 'A B',
-    send,
-    onDisagreement: () => {},
+  test('loads a record of version 1, whose server has a vote and no stamp', (t) => {
+    const file = new StorageIdFile(temporaryDirectory(t), 'A');
+    const { isNew, stamp, newPeers, witness, ...fields } = record;
+    writeFileSync(file.path, withChecksum(fields));
+    assert.deepEqual(file.load(), record);
   });
-  t.mock.timers.enable({ apis: ['setTimeout'] });
-  const started = exchange.queryPeers(['A']);
-  t.mock.timers.tick(500);
-  await started;
-  send.mock.resetCalls();
-  t.mock.timers.tick(1_000);
-  assert.notEqual(send.mock.callCount(), 0, 'it repeats the query');
-  const peers = { B: '0000000b' };
-  const storageIds = { uid: 'A', id: '0000000a', hasState: true, predatesId: false, peers };
-  const report = { type: 'storage_report', storageIds };
-  assert.throws(() => exchange.receiveControl('A', report), WrongStorageError);
+
+  test('has a stamp that a rename keeps, and that a copy or a chmod changes', (t) => {
+    const [first = '', renamed = '', copy = ''] = ['first', 'renamed', 'copy'].map((name) =>
+      join(temporaryDirectory(t), name),
+    );
+    const stampIn = (directory: string) => new StorageIdFile(directory, 'A').readStamp();
+    mkdirSync(first);
+    assert.equal(stampIn(first), null);
+    const stamp = new StorageIdFile(first, 'A').writeStamp();
+    renameSync(first, renamed);
+    assert.equal(stampIn(renamed), stamp);
+    // The clock of a file system ticks only every few milliseconds.
+    do copyTree(renamed, copy);
+    while (stampIn(copy) === stamp);
+    chmodSync(join(renamed, 'A.stamp'), 0o400);
+    assert.notEqual(stampIn(renamed), stamp);
+  });
 });

@@ -19,7 +19,6 @@ import {
   isShortEnough,
   type MessengerOptions,
   type NetworkFaults,
-  type Receiver,
   UdpMessenger,
 } from '../../src/shell/net/udp-messenger.ts';
 import { openSocket, SEND_BUFFER_BYTES } from '../../src/shell/net/udp-socket.ts';
@@ -453,34 +452,6 @@ async function openCluster(t: TestContext, cluster: Cluster, options: Options = 
   };
   return { messenger, events, received, waitForEvents };
 }
-
-test('a datagram does not overtake those that arrived before the server started', async (t) => {
-  const [peer, client, port] = [await openPeer(t), await openPeer(t), await freePort()];
-  const cluster = parseCluster({ A: `${HOST}:${port}`, B: `${HOST}:${peer.port}` });
-  const turns = new Turns('A', [], assert.ifError);
-  const messenger = await UdpMessenger.open('A', cluster, turns, { faults: NO_FAULTS });
-  t.after(() => messenger.close());
-  const values: unknown[] = [];
-  await new Promise<void>((resolve) => {
-    const receiver: Receiver = {
-      cluster: 'A B',
-      receive: () => {},
-      receiveFromClient: (_, message) => {
-        if (values.push('value' in message && message.value) === 2) resolve();
-      },
-    };
-    // As at a first start, a peer's reply ends the wait, and the next datagram is already there.
-    const receiveControl = () => {
-      queueMicrotask(() => messenger.deliverTo(receiver));
-      return true;
-    };
-    messenger.checkPeersWith({ receiveControl, claim: assert.fail, admit: () => null });
-    client.send(port, encodeDatagram(1, { type: 'propose', value: 'first' }));
-    peer.send(port, '{}');
-    client.send(port, encodeDatagram(2, { type: 'propose', value: 'second' }));
-  });
-  assert.deepEqual(values, ['first', 'second']);
-});
 
 for (const [titleSuffix, protection] of [
   ['', NO_KEY],

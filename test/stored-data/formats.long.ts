@@ -1,4 +1,5 @@
 /** This release reads what releases have written, and recognises data from a newer one. */
+
 import assert from 'node:assert/strict';
 import { readFileSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,6 +20,8 @@ import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
 import type { StateFile } from '../../src/shell/storage/state-directory.ts';
 import { StorageIdFile } from '../../src/shell/storage/storage-id-file.ts';
 import type { ServerState } from '../../src/state.ts';
+import { findRecord } from '../../src/trouble/id-record.ts';
+import { SaveCounts } from '../../src/trouble/save-counts.ts';
 import { StorageIdCheck } from '../../src/trouble/storage-ids.ts';
 import { PROTOCOL_VERSION } from '../../src/wire/datagrams.ts';
 import { NEWER_VERSION_MESSAGE } from '../../src/wire/version.ts';
@@ -131,7 +134,13 @@ suite('From an earlier release, this version reads', () => {
         const server = startAndStop(new JournalFile(directory, 'A'), Replica);
         assert.deepEqual(readKeys(server, 'a key', 'n'), ['ein Wort mit ü', '7']);
         const idFile = new StorageIdFile(directory, 'A');
-        const claim = new StorageIdCheck(server.replica, idFile, Math.random).claim();
+        const found = findRecord(idFile, Math.random);
+        const claim = new StorageIdCheck(
+          server.replica,
+          idFile,
+          new SaveCounts('A'),
+          found,
+        ).claim();
         const voters = Object.entries(peers).filter(([uid]) => server.replica.uids.includes(uid));
         assert.deepEqual([claim.id, claim.peers], [id, Object.fromEntries(voters)]);
         unlinkSync(idFile.path);

@@ -29,7 +29,7 @@ async function assertRefusedIfEmpty(cluster: Cluster, uid: string): Promise<void
   const empty = ['--state-dir', join(cluster.directory, 'empty')];
   const { code, stderr } = await run('server.ts', ...cluster.server(uid).commandLine(...empty));
   assert.equal(code, 1);
-  assert.match(stderr, /A has recorded votes from it/);
+  assert.match(stderr, /A remembers an earlier state of it/);
 }
 
 test('servers accept each other if their markers only say who has voted (1.2)', async (t) => {

@@ -1,5 +1,8 @@
 /** Starts nodes of the library in the test's own process, over loopback UDP. */
+
 import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import {
   type LocalState,
@@ -21,11 +24,15 @@ export const COUNTER: Machine<number, number, number> = {
   apply: (sum, by) => ({ state: sum + by, result: sum + by }),
 };
 
-/** Reserves the addresses of a cluster, and returns a function that starts one of its nodes. */
+/**
+ * Reserves the addresses of a cluster, and returns a function that starts one of its nodes. At its
+ * first start, a node gets `newCluster`, so that a test can leave a peer out.
+ */
 export async function prepareNodes(t: TestContext, uids = 'ABC') {
   const cluster: Record<string, string> = {};
   for (const uid of uids) cluster[uid] = `127.0.0.1:${await freePort()}`;
   const started: { close(): Promise<void> }[] = [];
+  const startedUids = new Set<string>();
   t.after(async () => {
     for (const node of started) await node.close();
   });
@@ -35,13 +42,24 @@ export async function prepareNodes(t: TestContext, uids = 'ABC') {
     machine: Machine<State, Command, Result>,
     options: Partial<NodeOptions<State, Command, Result>> = {},
   ): Promise<RunningNode<State, Command, Result>> => {
-    const defaults = { uid, cluster, stateDirectory, machine, onWarning: () => {} };
+    const directory = options.stateDirectory ?? stateDirectory;
+    const hasFiles = () =>
+      ['stamp', 'journal'].some((end) => existsSync(join(directory, `${uid}.${end}`)));
+    const newCluster = !startedUids.has(uid) && !options.rejoin && !hasFiles();
+    const defaults = { uid, cluster, stateDirectory, machine, newCluster, onWarning: () => {} };
     const node = await startNode({ ...defaults, ...options });
     started.push(node);
+    startedUids.add(uid);
     return node;
   };
-  const startThree = <State, Command, Result>(machine: Machine<State, Command, Result>) =>
-    Promise.all([start('A', machine), start('B', machine), start('C', machine)]);
+  const startThree = <State, Command, Result>(machine: Machine<State, Command, Result>) => {
+    const found = async (uid: string) => {
+      const node = await start(uid, machine, { newCluster: false });
+      await statusOf(node, ({ isVoting }) => isVoting);
+      return node;
+    };
+    return Promise.all([found('A'), found('B'), found('C')]);
+  };
   return { cluster, stateDirectory, start, startThree };
 }
 

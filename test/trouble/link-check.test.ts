@@ -3,11 +3,10 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { EMPTY_CHAIN } from '../../src/chain.ts';
-import { MachineClock } from '../../src/learn/simulation/clock.ts';
 import { searchWithDeviations } from '../../src/learn/simulation/explorer/deviations.ts';
 import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
 import { measureFailoverMs } from '../../src/learn/simulation/lost-master.ts';
-import { Machine, type ReplicaClass } from '../../src/learn/simulation/machine.ts';
+import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { generateOutage, runOutage } from '../../src/learn/simulation/outage.ts';
 import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { run } from '../../src/learn/simulation/run.ts';
@@ -224,18 +223,6 @@ test('a world that a program drives by hand takes any link', () => {
   for (const to of ['A', 'C']) world.deliver({ from: 'B', to, seq: 1, cluster: 'A B C', message });
   world.runUntil(3_000);
   assert.equal(world.machine('A').replica?.chain.currentValue, 'x');
-});
-
-test('a machine starts if its host has only a getter for checksLinks', () => {
-  const wrong = (_: number, why: string) => assert.fail(why);
-  // The second cluster file lacks A, so the machine tries to turn the check off.
-  for (const uids of [['A'], ['B']]) {
-    const host = new World({ uids, replicaClass: PlainReplica, seed: 1, trace() {}, wrong });
-    Object.defineProperty(host, 'checksLinks', { get: () => true });
-    const machine = new Machine(host, 'A', new MachineClock());
-    machine.start();
-    assert.equal(machine.processState, 'running');
-  }
 });
 
 test('each tool that runs a layer checks its links', () => {

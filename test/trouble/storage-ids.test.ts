@@ -6,55 +6,55 @@ import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
 import { StoreReplica } from '../../src/beyond/store/replicas.ts';
 import { EMPTY_CHAIN } from '../../src/chain.ts';
 import { quorumOf, type Uid } from '../../src/composable-paxos.ts';
-import { INVARIANT } from '../../src/learn/checker/invariants/numbers.ts';
-import { findBug } from '../../src/learn/simulation/broken/all.ts';
-import type { Bug } from '../../src/learn/simulation/broken/bug.ts';
-import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { HeartbeatReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
-import { run } from '../../src/learn/simulation/run.ts';
 import type { PeerMessage } from '../../src/messages.ts';
-import { StorageIdExchange } from '../../src/shell/net/storage-id-exchange.ts';
 import type { ServerState } from '../../src/state.ts';
 import {
+  createRecord,
+  findRecord,
   type IdRecord,
-  StorageIdCheck,
+  randomId,
   UNKNOWN_ID,
-  WrongStorageError,
-} from '../../src/trouble/storage-ids.ts';
-import type { DatagramFields } from '../../src/wire/datagrams.ts';
+} from '../../src/trouble/id-record.ts';
+import { SaveCounts } from '../../src/trouble/save-counts.ts';
+import { StorageIdCheck, WrongStorageError } from '../../src/trouble/storage-ids.ts';
 import { readClaim } from '../../src/wire/storage-id-claims.ts';
-import { longTest, quickSample } from '../support/extent.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
 let idsDrawn = 0;
+const draw = () => ++idsDrawn / 2 ** 32;
 
-/** A server with a disk in memory. It is new, and saves its first state right after its start. */
+/** A server with a disk in memory. It has a vote, as if all peers had vouched for it. */
 class Server {
   readonly uid: Uid;
   readonly uids: readonly Uid[];
   readonly quorum: number;
+  readonly instanceNumber = 1;
   isAllowedToVote = true;
   votesFrom: number | null = 1;
-  hasState: boolean;
-  record: IdRecord | null = null;
+  hasState = true;
+  record: IdRecord | null;
   saves = 0;
+  readonly counts: SaveCounts;
   check: StorageIdCheck;
 
-  constructor(uid: Uid, { servers = 'ABC', hasState = true, isUpgraded = false } = {}) {
+  constructor(uid: Uid, { servers = 'ABC', isUpgraded = false } = {}) {
     this.uid = uid;
     this.uids = [...servers];
     this.quorum = quorumOf(servers.length);
-    this.hasState = isUpgraded;
+    this.counts = new SaveCounts(uid);
+    this.record = isUpgraded ? null : createRecord(randomId(draw), { isNew: false });
     this.check = this.restart();
-    this.hasState = hasState;
   }
 
   restart(): StorageIdCheck {
-    idsDrawn += 1;
-    this.check = new StorageIdCheck(this, this, () => idsDrawn / 2 ** 32);
+    this.check = new StorageIdCheck(this, this, this.counts, findRecord(this, draw));
     return this.check;
   }
+
+  readStamp = () => 'ctime';
+  writeStamp = this.readStamp;
 
   /** Restarts with fields in its record that only a stored record can have. */
   restartWith(fields: Partial<IdRecord>): void {
@@ -140,89 +140,32 @@ suite('StorageIdCheck', () => {
     assert.deepEqual([a.saves, b.saves], saves);
   });
 
-  test('sends no id without a state, so the server may restart', () => {
-    const a = new Server('A');
-    const b = new Server('B', { hasState: false });
-    for (const _ of [1, 2]) {
-      assert.equal(b.restart().claim().id, null);
-      assert.deepEqual([a.receive(b), b.receive(a)], ['counts', 'counts']);
-    }
-  });
-
-  test('admits a late message that a peer sent before its first save', () => {
-    const [a, b] = [new Server('A'), new Server('B', { hasState: false })];
-    const late = b.check.claim();
-    b.hasState = true;
-    assert.deepEqual([a.receive(b), a.receive(b, late)], ['counts', 'counts']);
-  });
-
-  test('is not stopped by a known peer that has no state and the ids of another cluster', () => {
-    const [a, stray] = [new Server('A'), new Server('B', { hasState: false })];
-    a.receive(new Server('B'));
-    stray.receive(new Server('A'));
-    assert.equal(a.receive(stray), 'drops');
-  });
-
-  test('stops a server without a state if a peer has recorded one for it', () => {
-    const [a, c] = [new Server('A'), new Server('C')];
-    a.receive(new Server('B'));
-    c.restartWith({ peers: { B: UNKNOWN_ID } });
-    for (const peer of [a, c]) {
-      assert.equal(new Server('B', { hasState: false }).receive(peer), 'stops');
-    }
-  });
-
-  test('remembers no id that a peer sends without a state', () => {
-    const [a, b, c] = [new Server('A'), new Server('B'), new Server('C')];
-    assert.equal(a.receive(c, { ...c.check.claim(), id: '0a1b2c3d', hasState: false }), 'counts');
-    b.receive(c);
-    assert.deepEqual([a.receive(b), a.receive(c)], ['counts', 'counts']);
-  });
-
   test('keeps the id under which version 1.3 has answered a read without a state', () => {
-    const [a, b] = [new Server('A'), new Server('B', { hasState: false })];
-    const record = { id: '0a1b2c3d', hasState: false, predatesId: false, olderPeers: [] };
-    a.record = { ...record, id: '11111111', hasState: true, peers: { B: record.id } };
-    a.restart();
-    b.record = { ...record, peers: { A: '11111111' } };
-    for (const hasState of [false, false, true, true]) {
-      b.restart().discardStaleId();
-      b.hasState = hasState;
-      assert.deepEqual([b.receive(a), a.receive(b)], ['counts', 'counts']);
-    }
-    Object.assign(b, { hasState: false, record: { ...record, peers: {} } }).restart();
+    const [a, b] = [new Server('A'), new Server('B')];
+    a.receive(b);
+    b.hasState = false;
+    b.restartWith({ hasState: false, peers: { A: `${a.record?.id}` } });
+    assert.deepEqual([b.receive(a), a.receive(b)], ['counts', 'counts']);
+    b.restartWith({ peers: {} });
     assert.equal(b.receive(a), 'stops', 'a record without peers shows no read');
   });
 
-  test('does not give a new state the id of a record from before the first save', () => {
-    const a = new Server('A');
-    const b = new Server('B', { hasState: false });
-    b.receive(a);
-    b.restart().claim();
-    const early = b.record;
-    b.hasState = true;
+  test('stops a server if a peer has heard of more saves, also through a third server', () => {
+    const [a, b, c] = [new Server('A'), new Server('B'), new Server('C')];
+    const late = b.check.claim();
+    b.counts.own = 7;
+    assert.deepEqual([a.receive(b), a.receive(b, late), c.receive(a)], Array(3).fill('counts'));
+    assert.deepEqual([b.receive(a), b.receive(c)], ['counts', 'counts']);
+    b.counts.own = 6;
+    assert.deepEqual([b.receive(a), b.receive(c)], ['stops', 'stops']);
+  });
+
+  test('counts the saves of a server anew when it has rejoined', () => {
+    const [a, b] = [new Server('A'), new Server('B')];
+    b.counts.own = 7;
     a.receive(b);
-    Object.assign(b, { hasState: false, record: early }).restart().discardStaleId();
-    b.hasState = true; // it saves, and is killed before it sends anything
-    b.restart();
-    assert.equal(a.receive(b), 'drops');
-  });
-
-  test('refuses a wiped server that has died between its first save and that of its id', () => {
-    const a = new Server('A');
-    a.restartWith({ peers: { B: UNKNOWN_ID } });
-    const b = new Server('B', { hasState: false });
-    b.check.claim();
-    b.hasState = true;
-    b.restart();
-    assert.deepEqual([a.receive(b), b.receive(a)], ['drops', 'stops']);
-  });
-
-  test('keeps the ids of its peers, but has none itself, until it has a state', () => {
-    const b = new Server('B', { hasState: false });
-    b.receive(new Server('A'));
-    const { id, hasState, peers } = b.restart().claim();
-    assert.deepEqual([id, hasState, Object.keys(peers)], [null, false, ['A']]);
+    const next = rejoined('B', 9);
+    assert.deepEqual([next.receive(a), a.receive(next), next.receive(a)], Array(3).fill('counts'));
   });
 
   test('generates a new storage id if the state is lost but the old id is still on disk', () => {
@@ -259,13 +202,13 @@ suite('StorageIdCheck', () => {
     assert.equal(a.receive(original, claim), 'drops');
   });
 
-  test('stops a server with a changed storage id only once it is allowed to vote', () => {
+  test('stops a server with a changed storage id only once it has one', () => {
     const a = new Server('A');
     a.receive(new Server('B'));
-    const b = Object.assign(new Server('B'), { isAllowedToVote: false });
+    const b = Object.assign(new Server('B'), { votesFrom: null as number | null });
     const claim = a.check.claim();
     for (const _ of [1, 2]) assert.equal(b.receive(a, claim), 'counts');
-    b.isAllowedToVote = true;
+    b.votesFrom = 1;
     assert.equal(b.receive(a, claim), 'stops');
   });
 
@@ -352,7 +295,7 @@ suite('StorageIdCheck', () => {
 
 suite('readClaim', () => {
   const peers = { B: 'r7', C2: UNKNOWN_ID };
-  const claim = { uid: 'D2', id: '0a1b2c3d', hasState: true, predatesId: false, peers };
+  const claim = { uid: 'D2', id: '0a1b2c3d', peers, saves: { D2: 3 } };
 
   test('returns the claim of a datagram, or null if it has none', () => {
     for (const storageIds of [claim, { ...claim, id: null }, { ...claim, newField: 1 }]) {
@@ -369,64 +312,11 @@ suite('readClaim', () => {
       ['uid', 'd'],
       ['peers', { B: 'xr7' }],
       ['peers', ten],
+      ['saves', { B: -1 }],
     ] as const) {
       const why = readClaim({ storageIds: { ...claim, [field]: value } });
       assert.match(String(why), new RegExp(`^invalid storageIds\\.${field}`));
     }
-  });
-});
-
-suite('StorageIdExchange', () => {
-  function exchangeOf(server: Server) {
-    const sent: DatagramFields[] = [];
-    const exchange = new StorageIdExchange({
-      check: server.check,
-      storage: server,
-      cluster: 'A B C',
-      send: (_to, fields) => void sent.push(JSON.parse(JSON.stringify(fields))),
-      onDisagreement: () => {},
-    });
-    return { exchange, sent };
-  }
-
-  /** Returns the answer to B's query from a server that has or has not recorded an id for B. */
-  function reportOf(uid: Uid, { knowsB }: { knowsB: boolean }): DatagramFields {
-    const server = new Server(uid);
-    if (knowsB) server.receive(new Server('B'));
-    const { exchange, sent } = exchangeOf(server);
-    assert.ok(exchange.receiveControl('B', { type: 'storage_query' }));
-    return sent[0] ?? assert.fail('no report');
-  }
-
-  test('lets a new server start once no peer has recorded it', async (t) => {
-    t.mock.timers.enable({ apis: ['setTimeout'] });
-    const { exchange, sent } = exchangeOf(new Server('B', { hasState: false }));
-    const started = exchange.queryPeers(['A']);
-    assert.deepEqual(sent, [{ type: 'storage_query', cluster: 'A B C', instanceNumber: 1 }]);
-    exchange.receiveControl('A', reportOf('A', { knowsB: false }));
-    await started;
-  });
-
-  test('reports a refusal once, even if several peers send one', async () => {
-    const { exchange } = exchangeOf(new Server('B', { hasState: false }));
-    const started = exchange.queryPeers(['A', 'C']);
-    exchange.receiveControl('A', reportOf('A', { knowsB: true }));
-    await assert.rejects(started, WrongStorageError);
-    assert.doesNotThrow(() => exchange.receiveControl('C', reportOf('C', { knowsB: true })));
-  });
-
-  test('admits a peer that sends no ids, and still accepts the id that it sends later', () => {
-    const a = new Server('A');
-    const { exchange } = exchangeOf(a);
-    assert.equal(exchange.admit('B', { type: 'accepted', proposalId: {} }), null);
-    assert.equal(a.receive(new Server('B')), 'counts');
-  });
-
-  test('drops a message with an invalid claim, and records nothing', () => {
-    const a = new Server('A');
-    const fields = { type: 'accepted', proposalId: {}, storageIds: 7 };
-    assert.match(`${exchangeOf(a).exchange.admit('B', fields)}`, /^invalid storageIds/);
-    assert.equal(a.record, null);
   });
 });
 
@@ -459,45 +349,6 @@ suite('A server without a state saves one, and only one, before it sends', () =>
         saved = server.saved;
       }
       assert.deepEqual(answersAtSaves, [0]);
-    });
-  }
-});
-
-longTest(
-  'the simulator finds two servers that reject each other only if ids are provisional',
-  () => {
-    const bug = findBug('provisional-storage-ids') as Bug;
-    for (let seed = 1; ; seed += 1) {
-      assert.ok(seed < 100, 'no seed splits the servers');
-      const schedule = generateScheduleFor(bug, seed, 3, 20, bug.faults);
-      const { violation } = run(schedule, bug);
-      if (violation === null) continue;
-      assert.equal(violation.invariant, INVARIANT.liveness);
-      assert.equal(run(schedule, { leases: false, store: true }).violation, null);
-      assert.equal(run(schedule, { leases: false, leaderless: true }).violation, null);
-      return;
-    }
-  },
-);
-
-suite('The simulator with wiped disks', () => {
-  const KINDS = [{}, { leases: true }, { store: true }, { members: true }, { leaderless: true }];
-  for (const kind of quickSample(KINDS, 5)) {
-    const name = Object.keys(kind)[0] ?? 'basic';
-    test(`refuses the wiped servers and finds no violation in mode "${name}"`, () => {
-      const variant = { leases: false, ...kind };
-      let refusals = 0;
-      for (let seed = 1; refusals === 0; seed += 1) {
-        assert.ok(seed < 50, 'no wiped server was refused');
-        const schedule = generateScheduleFor(variant, seed, 3, 40, ['wiped disks']);
-        if (!schedule.faults.includes('wiped disks')) continue;
-        const { violation } = run(schedule, variant, ({ at }, { wipedMachines }) => {
-          // Before the faults end, only its peers can have stopped a wiped server.
-          const stopped = [...wipedMachines.values()].filter(({ replica }) => replica === null);
-          if (at < schedule.healMs) refusals += stopped.length;
-        });
-        assert.equal(violation, null);
-      }
     });
   }
 });

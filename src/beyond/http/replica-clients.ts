@@ -2,6 +2,7 @@
  * Connects the client sessions that submit HTTP requests to the cluster: to the replica in this
  * process by calls, and to the other servers over UDP.
  */
+import { refusalWhileWaiting } from '../../client/messages.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Messenger } from '../../environment.ts';
 import type { ClientMessage, Reply } from '../../messages.ts';
@@ -37,6 +38,7 @@ export class ReplicaClients {
   readonly #network: ClientNetwork;
   /** Counts the messages to and from the replica, to give each a sequence number in the trace. */
   #messageCount = 0;
+  #waitsFor: () => readonly Uid[] = () => [];
 
   private constructor({ uid, cluster, turns }: HttpHost, network: ClientNetwork) {
     this.#turns = turns;
@@ -60,7 +62,11 @@ export class ReplicaClients {
       if (to === uid) this.#sendToReplica(message);
       else network.send(to, message);
     });
-    this.pool.ownServer = { uid, pollPeers: () => turns.run(() => this.replica?.pollPeers?.()) };
+    this.pool.ownServer = {
+      uid,
+      pollPeers: () => turns.run(() => this.replica?.pollPeers?.()),
+      waitsFor: () => this.#waitsFor(),
+    };
     network.listen((from, reply) => from !== uid && this.pool.receive(from, reply));
   }
 
@@ -73,6 +79,7 @@ export class ReplicaClients {
 
   /** Wraps the replica's messenger, so that its replies to the sessions reach them. */
   wrapMessenger(messenger: Messenger): Messenger {
+    this.#waitsFor = () => messenger.waitsFor?.() ?? [];
     return messengerWith(messenger, {
       reply: (to, message) => {
         if (to === HTTP_CLIENT) this.#deliverReply(message);
@@ -95,7 +102,9 @@ export class ReplicaClients {
         seq: this.#messageCount,
         message,
       });
-      this.replica?.receiveFromClient(HTTP_CLIENT, message);
+      const refusal = refusalWhileWaiting(message, this.#waitsFor());
+      if (refusal === null) this.replica?.receiveFromClient(HTTP_CLIENT, message);
+      else this.#deliverReply(refusal);
     });
   }
 

@@ -14,18 +14,19 @@ import type { UserMachine } from './user-machine.ts';
 /** No event marks the end of a lease, so a node checks this often in each window. */
 const STATUS_CHECKS_PER_WINDOW = 4;
 
-/** The status of a node that knows of no master, or has stopped. */
+/** The status of a node that has stopped. */
 export const OUT_OF_TOUCH: NodeStatus = Object.freeze({
   master: null,
   isMaster: false,
   hasQuorum: false,
+  isVoting: false,
 });
 
 /** Keeps the saved state and the status, each as a frozen object that a change replaces. */
 export function LocalView<TBase extends Constructor<UserMachine & HeartbeatLeases>>(Base: TBase) {
   return class LocalView extends Base implements ReplicatedValue {
     #saved: LocalState<unknown> = { state: null, revision: -1 }; // until `start`
-    #status = OUT_OF_TOUCH;
+    #status: NodeStatus | null = null;
     #saveTimer: Timer | null = null;
     #statusTimer: Timer | null = null;
 
@@ -35,14 +36,22 @@ export function LocalView<TBase extends Constructor<UserMachine & HeartbeatLease
     }
 
     get nodeStatus(): NodeStatus {
-      this.#updateStatus();
-      return this.#status;
+      return this.#updateStatus();
     }
 
     override start(): void {
       super.start();
-      this.publishStatus(this.#status);
+      this.refreshView();
+    }
+
+    /** Publishes the status and the state. Call it when the peers have vouched for the node. */
+    refreshView(): void {
+      this.#updateStatus();
       this.#updateSaved();
+    }
+
+    get #isVoting(): boolean {
+      return this.isAllowedToVote && !this.environment.messenger.waitsFor?.().length;
     }
 
     override stop(): void {
@@ -53,6 +62,7 @@ export function LocalView<TBase extends Constructor<UserMachine & HeartbeatLease
 
     protected override save(): void {
       super.save();
+      if (this.#status?.isVoting === false) this.#updateStatus();
       this.#updateSaved();
     }
 
@@ -65,12 +75,13 @@ export function LocalView<TBase extends Constructor<UserMachine & HeartbeatLease
         this.#saved = Object.freeze({ state: this.machineState, revision: this.revision });
       }
       // A node that has lost its files votes again only when it has passed all that it had known.
-      if (this.isAllowedToVote) this.publishState(this.#saved);
+      if (this.#isVoting) this.publishState(this.#saved);
     }
 
     /** Saves a change early if a subscriber waits. The next vote may still do it first. */
     protected override advanced(link: Link | null): void {
       super.advanced(link);
+      if (!this.#status?.isVoting) this.#updateStatus(); // a rejoin may end here
       if (!this.hasSubscribers) return;
       this.#saveTimer ??= this.environment.clock.after(0, () => {
         this.#saveTimer = null;
@@ -90,13 +101,16 @@ export function LocalView<TBase extends Constructor<UserMachine & HeartbeatLease
       this.#statusTimer = this.environment.clock.after(delayMs, () => this.#watchStatus());
     }
 
-    #updateStatus(): void {
+    #updateStatus(): NodeStatus {
       const { master } = this;
-      if (master === this.#status.master) return;
+      const isVoting = this.#isVoting;
+      if (master === this.#status?.master && isVoting === this.#status.isVoting)
+        return this.#status;
       // A holder that no quorum answers falls silent, so a known master stands for a quorum.
-      const status = { master, isMaster: master === this.uid, hasQuorum: true };
-      this.#status = master === null ? OUT_OF_TOUCH : Object.freeze(status);
+      const hasQuorum = master !== null;
+      this.#status = Object.freeze({ master, isMaster: master === this.uid, hasQuorum, isVoting });
       this.publishStatus(this.#status);
+      return this.#status;
     }
 
     /** Whether anything waits for `publishState`. */

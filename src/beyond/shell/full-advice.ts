@@ -1,4 +1,5 @@
 /** Errors and advice for servers that cannot rejoin: those with `--members` or `--leaderless`. */
+
 import { resolve } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
@@ -7,22 +8,17 @@ import type { PlainOptions } from '../../shell/plain-options.ts';
 import {
   type AdviceOptions,
   adviceIfQuorumIsLost,
+  adviceToReplaceLostState,
   indent,
   selectFlags,
   survivorsOf,
 } from '../../shell/recovery-advice.ts';
-import { Failure, RECOVERY_GUIDE } from '../../shell/runtime/failure.ts';
+import { Failure, FailureWithAdvice, RECOVERY_GUIDE } from '../../shell/runtime/failure.ts';
 import { commandLine, rewriteCommandsForNpx, shellQuote } from '../../shell/runtime/invocation.ts';
 import type { ServerState } from '../../state.ts';
 import { newNameFor } from '../../trouble/new-name.ts';
 import type {} from '../store/members-link.ts'; // adds `membership` to `ChainState`
-
-declare module '../../shell/recovery-advice.ts' {
-  interface AdviceOptions {
-    /** The server named by `--join`. */
-    readonly join?: Uid | null;
-  }
-}
+import { STORE_REASON } from '../store/reasons.ts';
 
 /** The remedy for a leaderless server that has lost its state. */
 export function adviceToExportKeys(options: AdviceOptions): string[] {
@@ -81,6 +77,26 @@ export function describeMissingState({
     'start the server from the same working directory as before, ' +
     'or pass its state directory with --state-dir';
   return `it has no state in ${resolve(stateDirectory)}: ${advice}`;
+}
+
+/** Explains why a founder with `--members` does not start with an empty directory. */
+export function explainEmptyFounder(options: AdviceOptions): Failure {
+  const { uid } = options;
+  const why = `server ${uid} ${STORE_REASON.emptyFounder} ${options.stateDirectory}`;
+  return new FailureWithAdvice(why, [
+    'If this is the first start of a new cluster, add --new-cluster, for this start only.',
+    `Otherwise start ${uid} from the same working directory as before, or pass its state ` +
+      'directory with --state-dir.',
+    ...adviceToReplaceLostState(options),
+  ]);
+}
+
+/** Explains why the only voter of a cluster with `--members` does not start from a copy. */
+export function explainLoneCopy({ uid, stateDirectory }: AdviceOptions): Failure {
+  return new FailureWithAdvice(`the files of ${uid} in ${stateDirectory} may be a copy`, [
+    `They list no other voter that could vouch for them, but the cluster may have grown since. ` +
+      `If these are the latest files of ${uid}, and no backup, start it with --moved.`,
+  ]);
 }
 
 /** Says which cluster a server belongs to if it was given `--join`, but has found a state. */

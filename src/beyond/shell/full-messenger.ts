@@ -3,6 +3,8 @@
  * and tracks the peers' protocol versions, so that a store can refuse a command that some peer
  * cannot execute.
  */
+
+import { ANY_UID } from '../../checks/shapes.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import {
   type Address,
@@ -12,12 +14,16 @@ import {
   isLoopback,
   splitAddress,
 } from '../../shell/config/cluster.ts';
+import type { PeerCheck } from '../../shell/net/peer-check.ts';
 import {
   type MessengerOptions,
   type Receiver,
   UdpMessenger,
 } from '../../shell/net/udp-messenger.ts';
 import type { Turns } from '../../shell/runtime/turns.ts';
+import type { StorageMessage } from '../../trouble/vouching.ts';
+import type { DatagramFields } from '../../wire/datagrams.ts';
+import { isRoster } from '../store/messages.ts';
 
 type Members = Readonly<Record<Uid, { readonly address: string }>>;
 
@@ -71,9 +77,9 @@ export class FullMessenger extends UdpMessenger {
     return (await super.open(uid, cluster, turns, options)) as FullMessenger;
   }
 
-  override deliverTo(receiver: Receiver): void {
+  override deliverTo(receiver: Receiver, check: PeerCheck | null = null): void {
     this.#receiver = receiver;
-    super.deliverTo(receiver);
+    super.deliverTo(receiver, check);
   }
 
   /** Returns the members whose protocol version is known to be below `minVersion`. */
@@ -105,6 +111,19 @@ export class FullMessenger extends UdpMessenger {
     this.#peerVersions.set(peer, version);
   }
 
+  /** Adds the members to a report, because a waiting peer may have missed a change. */
+  override sendStorageMessage(to: Uid, message: StorageMessage): void {
+    const members = message.voters && this.#members;
+    super.sendStorageMessage(to, { ...message, ...(members && { members }) });
+  }
+
+  /** Takes from a report the address of each voter that this server must ask, but does not know. */
+  protected override afterStorageMessage({ members }: DatagramFields): void {
+    if (!isRoster(members, ANY_UID)) return;
+    const isNeeded = (uid: Uid) => this.waitsFor().includes(uid) && !this.#members?.[uid];
+    this.#setAddressesOf(Object.entries(members).filter(([uid]) => isNeeded(uid)));
+  }
+
   protected override beforeDatagram(): void {
     this.applyMembership();
   }
@@ -115,10 +134,16 @@ export class FullMessenger extends UdpMessenger {
     if (members === null || members === this.#appliedMembers) return;
     if (this.#appliedMembers === null) this.#staleAddresses = this.#findStaleAddresses(members);
     this.#appliedMembers = members;
-    const addresses = Object.entries(members).flatMap(([uid, { address }]) => {
-      if (this.#staleAddresses.get(uid) === address) return [];
+    const entries = Object.entries(members);
+    this.#setAddressesOf(
+      entries.filter(([uid, { address }]) => this.#staleAddresses.get(uid) !== address),
+    );
+  }
+
+  #setAddressesOf(members: readonly (readonly [Uid, Members[Uid]])[]): void {
+    const addresses = members.map(([uid, { address }]) => {
       const { host, port } = splitAddress(address);
-      return [[uid, { host: canonicalHost(host), port }] as const];
+      return [uid, { host: canonicalHost(host), port }] as const;
     });
     this.setAddresses(new Map(addresses));
   }

@@ -35,6 +35,9 @@ const OPTION_NAMES: readonly string[] = [
   'key',
   'listen',
   'rejoin',
+  'newCluster',
+  'moved',
+  'externalLock',
   'leaseMs',
   'onWarning',
 ] satisfies (keyof NodeOptions<unknown, unknown, unknown>)[];
@@ -53,7 +56,11 @@ export function parseNodeOptions(options: unknown): ParsedNodeOptions {
       cluster,
       listen: parseListen(options['listen']),
       stateDirectory: parseStateDirectory(options['stateDirectory']),
-      rejoins: parseRejoin(options['rejoin'], cluster),
+      rejoins: checkRejoin(parseFlag(options, 'rejoin'), cluster),
+      isNewCluster: parseFlag(options, 'newCluster'),
+      isMoved: parseFlag(options, 'moved'),
+      hasExternalLock: parseFlag(options, 'externalLock'),
+      sharesDirectory: false,
       protection: { key: parseKey(options['key']), trustsNetwork: false },
       faults: NO_FAULTS,
       leaseMs: parseLease(options['leaseMs']),
@@ -94,8 +101,13 @@ function parseStateDirectory(path: unknown): string {
   throw invalid('the option stateDirectory', 'the path of a directory', path);
 }
 
-function parseRejoin(rejoin: unknown = false, { size }: Cluster): boolean {
-  if (typeof rejoin !== 'boolean') throw invalid('the option rejoin', 'true or false', rejoin);
+function parseFlag(options: Readonly<Record<string, unknown>>, name: string): boolean {
+  const { [name]: value = false } = options;
+  if (typeof value === 'boolean') return value;
+  throw invalid(`the option ${name}`, 'true or false', value);
+}
+
+function checkRejoin(rejoin: boolean, { size }: Cluster): boolean {
   if (!rejoin || quorumOf(size) < size) return rejoin;
   throw new Error(
     `the option rejoin needs a quorum of other nodes, which a cluster of ${size} cannot have: ` +

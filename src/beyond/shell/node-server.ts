@@ -30,6 +30,10 @@ export interface NodeServerOwner {
   readonly wrapMessenger?: (messenger: Messenger) => Messenger;
   /** The consumers of trace events. Any sink turns tracing on, which costs time. */
   readonly sinks?: readonly Sink[];
+  /** Called with the replica once it runs, and with one that replaces it to rejoin. */
+  readonly onStarted?: (replica: ReplicatedValue) => void;
+  /** Called in a turn, when the peers have vouched for the node. */
+  readonly onVouched?: () => void;
   /** Called at most once, if the server fails after `start`. Everything is released by then. */
   readonly onFailure: (error: NodeError) => void;
 }
@@ -82,7 +86,7 @@ export class NodeServer extends BaseServer<ParsedNodeOptions> {
     this.#closing ??= new Promise((resolve) => {
       if (this.#replica === null) return resolve();
       this.#finishClosing = resolve;
-      this.retireReplica(this.#replica, this.turns, resolve);
+      this.retireReplica(this.turns, resolve);
     });
     return this.#closing;
   }
@@ -118,8 +122,13 @@ export class NodeServer extends BaseServer<ParsedNodeOptions> {
 
   protected override onReplicaStarted(replica: ReplicatedValue): void {
     this.#replica = replica;
+    this.#owner.onStarted?.(replica);
     const warning = durabilityWarning();
     if (warning !== null) this.warn(new NodeError('STORAGE', warning));
+  }
+
+  protected override onVouched(): void {
+    this.#owner.onVouched?.();
   }
 
   protected override explainStorageIdError(error: unknown, path: string): NodeError {
@@ -133,8 +142,8 @@ export class NodeServer extends BaseServer<ParsedNodeOptions> {
   protected override onServerWarning(warning: ServerWarning): void {
     const explained = explainWarning(warning, this.options);
     if (explained === null) return;
-    const aboutFiles = ['no lock', 'repaired', 'conflict resolved', 'reset assumed'];
-    if (aboutFiles.includes(warning.kind)) this.warnOfProgram(explained);
+    const explainsNoTimeout = ['repaired', 'conflict resolved', 'still waiting', 'rejoins'];
+    if (explainsNoTimeout.includes(warning.kind)) this.warnOfProgram(explained);
     else this.warn(explained);
   }
 

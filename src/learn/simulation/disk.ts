@@ -39,7 +39,7 @@ export type SkippableStep =
   | SaveStep
   | 'checksum' // verifying the checksum of the state file
   | 'storage ids' // checking each peer's random disk id, to detect that it has lost its state
-  | 'empty state' // saving one before an answer that counts: see `provisional-ids.ts`
+  | 'vouching' // waiting for all peers, if the state is empty or may be a copy
   | (typeof JOURNAL_STEP)[keyof typeof JOURNAL_STEP];
 
 /** A step of a save or a load. */

@@ -15,7 +15,7 @@ import type { ChosenReply, MasterTermReport, ValueReply } from '../../client/mes
 import type { SessionRequest } from '../../client/session.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Reply } from '../../messages.ts';
-import { printable, shorten } from '../../trace/printable.ts';
+import { formatList, printable, shorten } from '../../trace/printable.ts';
 import { wrapColumns } from '../../trace/wrap-columns.ts';
 import { formatId } from '../../wire/text-providers.ts';
 
@@ -185,18 +185,33 @@ export function formatStatusReport(
     lines.push(['accepted', formatIdOr(report.acceptedId, 'nothing yet')]);
   }
   if (report.rejoin !== undefined) lines.push(['vote', formatRejoin(report.rejoin)]);
+  if (report.waitsFor !== undefined)
+    lines.push(['vote', `none yet: ${formatWait(report.waitsFor)}`]);
   lines.push(
     ['master', formatMaster(server, report)],
     ['queue', waiting === 0 ? 'empty' : `${waiting} queued`],
-    ['heard', formatLastContact(report) || 'there is no other server'],
-    ['up', `for ${formatDuration(uptimeMs)}`],
   );
+  // A waiting server's replica hears nobody, whatever the network does.
+  if (report.waitsFor === undefined)
+    lines.push(['heard', formatLastContact(report) || 'there is no other server']);
+  lines.push(['up', `for ${formatDuration(uptimeMs)}`]);
   const textColumns = columns - REPORT_INDENT.length;
   const rows = lines.map(([name, text]) => {
     const parts = name === 'value' ? [text] : wrapColumns(text, textColumns, { part: CLAUSE });
     return `  ${name}`.padEnd(REPORT_INDENT.length) + parts.join(`\n${REPORT_INDENT}`);
   });
   return [`server ${server}`, ...rows].join('\n');
+}
+
+export function formatWait(peers: readonly Uid[]): string {
+  return `it waits for ${formatList(peers)} to vouch for its state`;
+}
+
+/** Says in a few words why a server has no vote. Returns no words if it has one. */
+function formatMissingVote({ rejoin, waitsFor }: StatusReply): string[] {
+  if (waitsFor !== undefined) return [`waits for ${waitsFor.join(' ')}`];
+  if (rejoin === undefined) return [];
+  return [rejoin.isStuck ? 'may be stuck' : 'rejoining'];
 }
 
 /** Explains why a server that has lost its state cannot vote yet. */
@@ -238,7 +253,7 @@ export function formatStatusLine([server, report]: ServerStatus, columns: number
     `queue ${waiting}`.padEnd(7),
     `up ${formatDuration(uptimeMs)}`.padEnd(10),
   ];
-  if (report.rejoin !== undefined) parts.push(report.rejoin.isStuck ? 'may be stuck' : 'rejoining');
+  parts.push(...formatMissingVote(report));
   const valueText = value === null ? 'no value' : quote(value);
   parts.push(report.log?.size ?? valueText);
   return shorten(`${server}  ${parts.join(' ')}`, columns);
@@ -253,7 +268,10 @@ export function formatClusterStatus(reports: readonly ServerStatus[]): string {
     const value = report.log === null ? valueText : `${report.log.size}, ${report.log.digest}`;
     const isMaster = report.hasLeases && report.master === server;
     const masterText = isMaster ? ` ${formatMasterBriefly(server, report)}` : '';
-    return `${server} #${report.instanceNumber} ${value}${masterText}`;
+    const voteText = formatMissingVote(report)
+      .map((why) => ` (${why})`)
+      .join('');
+    return `${server} #${report.instanceNumber} ${value}${masterText}${voteText}`;
   });
   return summaries.join(' | ');
 }

@@ -112,7 +112,7 @@ async function runCluster(
     writeLine(`the diagram is at ${diagram.url}`);
     const hint = printable(formatConnectHint(cluster, wanted));
     for (const row of wrapAdvice(hint, proseColumns(process.stdout))) writeLine(row);
-    await Promise.all(options.uids.map((uid) => cluster.start(uid)));
+    await cluster.startAll();
     const diagramUpdates = diagram.follow().catch((error) => {
       writeProse(`the live diagram has stopped updating: ${describeError(error)}`);
     });

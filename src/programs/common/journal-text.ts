@@ -34,6 +34,7 @@ const FIELD_TEXTS: Readonly<Record<string, (state: ServerState) => string | null
   latestUpdateIds: () => null,
   requests: () => null,
   forgottenUpTo: () => null,
+  saves: () => null,
 };
 
 /** The same for the fields of a store's `kept`. */

@@ -13,7 +13,7 @@ import {
   PLACEHOLDER_ID,
   type StorageId,
   UNKNOWN_ID,
-} from '../../trouble/storage-ids.ts';
+} from '../../trouble/id-record.ts';
 
 interface SavedState {
   readonly path: string;
@@ -63,7 +63,7 @@ function readRandomIds({ path, state: { uid, votesFrom } }: SavedState): RandomI
 }
 
 /** Returns null if the record is missing or damaged: the state can be rescued without it. */
-function readRecord(directory: string, uid: Uid): IdRecord | null {
+export function readRecord(directory: string, uid: Uid): IdRecord | null {
   let file: StorageIdFile | undefined;
   try {
     file = new StorageIdFile(directory, uid);

@@ -25,7 +25,8 @@ export type SettingProblem =
   | 'no key'
   | 'unusable directory'
   | 'files in use'
-  | 'state not lost';
+  | 'no lock'
+  | 'cluster not new';
 
 const FLAG_ADVICE: Readonly<Record<SettingProblem, string>> = {
   'wildcard address': "write this machine's address here, and give the wildcard with --listen",
@@ -36,7 +37,10 @@ const FLAG_ADVICE: Readonly<Record<SettingProblem, string>> = {
     "if this server's state is in that directory, fix the error; " +
     'only a new server may use another --state-dir',
   'files in use': 'stop the program that uses them, or give each cluster a --state-dir of its own',
-  'state not lost': '--rejoin is only for a server that has lost its state: omit --rejoin',
+  'no lock':
+    'make sure by other means, such as flock, that no second server uses them, ' +
+    'and pass --external-lock',
+  'cluster not new': '--new-cluster is only for the first start: omit it',
 };
 
 /** An expected error, whose message is enough for the user without a stack trace. */

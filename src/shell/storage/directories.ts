@@ -6,7 +6,7 @@ import { describeError, errorCodeOf, Failure } from '../runtime/failure.ts';
 
 type DirectoryCalls = Pick<typeof nodeFs, 'mkdirSync' | 'openSync' | 'fsyncSync' | 'closeSync'>;
 
-const { O_RDONLY, O_DIRECTORY } = nodeFs.constants;
+const { O_RDONLY, O_RDWR, O_DIRECTORY } = nodeFs.constants;
 const DIRECTORY_MODE = 0o700;
 
 /**
@@ -38,11 +38,21 @@ export function followLinks(path: string): string {
 export function openDirectory(path: string, fs: DirectoryCalls, platform: NodeJS.Platform): number {
   return withDirectoryErrors(path, () => {
     createDirectory(resolve(path), fs, platform);
-    return fs.openSync(path, O_RDONLY | O_DIRECTORY);
+    return openToSync(path, fs, platform);
   });
 }
 
-/** Fsyncs an open directory. Windows cannot do this. */
+/** Opens a directory. Windows fsyncs only one that is open for writing, which it may forbid. */
+function openToSync(path: string, fs: DirectoryCalls, platform: NodeJS.Platform): number {
+  try {
+    if (platform === 'win32') return fs.openSync(path, O_RDWR);
+  } catch {
+    // Any error that matters recurs below.
+  }
+  return fs.openSync(path, O_RDONLY | O_DIRECTORY);
+}
+
+/** Fsyncs an open directory, unless Windows refuses that. */
 export function syncDirectory(
   directory: number,
   fs: DirectoryCalls,
@@ -51,7 +61,8 @@ export function syncDirectory(
   try {
     fs.fsyncSync(directory);
   } catch (error) {
-    const isUnsupported = platform === 'win32' && errorCodeOf(error) === 'EPERM';
+    const isUnsupported =
+      platform === 'win32' && ['EPERM', 'EISDIR'].includes(errorCodeOf(error) ?? '');
     if (!isUnsupported) throw error;
   }
 }
@@ -63,7 +74,7 @@ function createDirectory(directory: string, fs: DirectoryCalls, platform: NodeJS
   const firstCreated = fs.mkdirSync(directory, { recursive: true, mode: DIRECTORY_MODE });
   if (firstCreated === undefined) return;
   for (let created = directory; created.length >= firstCreated.length; created = dirname(created)) {
-    const parent = fs.openSync(dirname(created), O_RDONLY | O_DIRECTORY);
+    const parent = openToSync(dirname(created), fs, platform);
     try {
       syncDirectory(parent, fs, platform);
     } finally {

@@ -46,41 +46,33 @@ interface Lock {
   close(): void;
 }
 
-export interface FileLock extends Lock {
-  /** What the caller must tell its user if the system offers no lock; otherwise null. */
-  readonly warning: string | null;
-}
-
 /**
  * Locks the files of server `uid` in a directory that `resolveStateDirectory` has returned. Rejects
  * with a `Failure` if this process or another one holds the lock, or after an error that may pass.
+ * Also rejects if the system offers no lock, unless the caller `hasExternalLock`.
  * The lock does not keep the process alive, and child processes do not inherit it.
  */
-export async function lockFiles(path: string, uid: Uid): Promise<FileLock> {
+export async function lockFiles(path: string, uid: Uid, hasExternalLock = false): Promise<Lock> {
   // While the directory is open, no other can get its inode, even if it is removed.
   const directory = new StateDirectory(path, uid, fs, process.platform);
   const files = `the files of ${uid} in ${resolve(path)}`;
-  const withoutLock = (why: string): FileLock => ({
-    warning: `${files} are not locked: ${why}; make sure that no second ${uid} uses them`,
-    close: () => directory.close(),
-  });
   try {
     const lock = await acquire(path, uid);
-    if (lock === null) return withoutLock('this platform has no lock');
     return {
-      warning: null,
       close() {
         lock.close();
         directory.close();
       },
     };
   } catch (error) {
-    if (isLockUnavailable(error)) return withoutLock(describeError(error));
+    const isUnavailable = isLockUnavailable(error);
+    if (isUnavailable && hasExternalLock) return { close: () => directory.close() };
     directory.close();
     if (IN_USE_ERROR_CODES.includes(errorCodeOf(error) ?? '')) {
       throw new Failure(`${files} are in use`, { cause: error, settingProblem: 'files in use' });
     }
-    throw new Failure(`${files} cannot be locked: ${describeError(error)}`, { cause: error });
+    const why = `${files} cannot be locked: ${describeError(error)}`;
+    throw new Failure(why, { cause: error, ...(isUnavailable && { settingProblem: 'no lock' }) });
   }
 }
 
@@ -94,14 +86,15 @@ function isLockUnavailable(error: unknown): boolean {
   return UNSUPPORTED_ERROR_CODES.some((name) => code === name || errno === -constants.errno[name]);
 }
 
-/** Returns null on a platform that has none of the three ways. */
-async function acquire(path: string, uid: Uid): Promise<Lock | null> {
+async function acquire(path: string, uid: Uid): Promise<Lock> {
   const { platform } = process;
   if (PLATFORMS_WITH_EXLOCK.includes(platform)) return openExclusively(join(path, `${uid}.lock`));
   const { dev, ino } = fs.statSync(path, { bigint: true });
   const name = `multi-paxos-${dev}-${ino}-${uid}`;
   if (platform === 'win32') return listenOn(`\\\\.\\pipe\\${name}`);
-  if (platform !== 'linux' && platform !== 'android') return null;
+  if (platform !== 'linux' && platform !== 'android') {
+    throw Object.assign(new Error('this platform has no lock'), { code: 'ENOSYS' });
+  }
   return listenOn(`\0${name}`.padEnd(ABSTRACT_NAME_BYTES, '-'));
 }
 

@@ -22,7 +22,7 @@ import {
 } from '../../state.ts';
 import { checkVersion } from '../../wire/version.ts';
 import type { GuardedFile } from './changed-files.ts';
-import { checkNotReplaced, isStub, statePathsOf, stubOf } from './extension-files.ts';
+import { checkNotReplaced, isReplaced, isStub, stubOf } from './extension-files.ts';
 import { OwnFile } from './own-files.ts';
 import {
   type FileSystem,
@@ -139,11 +139,13 @@ export class JsonStateFile implements StateFile {
   settle(): void {}
 
   saveAsLost(members: readonly Uid[]): void {
-    const paths = statePathsOf(this.#directory.path, this.#uid);
-    if (this.exists) this.#directory.checkNoStateFile(this.path);
-    this.#directory.checkNoStateFile(...paths.filter((path) => path !== this.path));
     this.#ownFile.remember(this.#isStub() ? stubOf(this.#uid) : null);
     this.save(stateAfterDiskLoss(this.#uid, members));
+  }
+
+  get isLost(): boolean {
+    const hasState = this.exists || isReplaced(this.#directory.path, this.#uid);
+    return !hasState && (this.#directory.hasMarker || this.#isStub());
   }
 
   close(): void {
@@ -190,12 +192,15 @@ export function readJsonState(directory: string, uid: Uid): ServerState | null {
  * Parses the contents of a state file. `isIntact` is true if it has a valid checksum, and false if
  * it has no checksum. Throws an `Error` if the contents are invalid or the checksum is wrong.
  */
-export function parseStateFile(bytes: Uint8Array): { state: object; isIntact: boolean } {
+export function parseStateFile(
+  bytes: Uint8Array,
+  latestVersion = 1,
+): { state: object; isIntact: boolean } {
   const stored = parse(bytes);
   // A file that says `null` is not the same as no file at all.
   if (!isRecord(stored)) throw new Error('it does not hold a JSON object');
   const { checksum, version, ...state } = stored;
-  checkVersion(version);
+  checkVersion(version, latestVersion);
   const isIntact = checksum === checksumOf(state);
   if (checksum === undefined || isIntact) return { state, isIntact };
   throw new Error('its checksum is wrong: the content changed after it was saved');
@@ -204,8 +209,8 @@ export function parseStateFile(bytes: Uint8Array): { state: object; isIntact: bo
 /**
  * Encodes an object as one line of JSON that begins with its checksum. `parseStateFile` reads it.
  */
-export function withChecksum(state: object): Buffer {
-  return Buffer.from(`${JSON.stringify({ checksum: checksumOf(state), ...state })}\n`);
+export function withChecksum(state: object, version?: number): Buffer {
+  return Buffer.from(`${JSON.stringify({ checksum: checksumOf(state), version, ...state })}\n`);
 }
 
 /** Hashes the re-serialised state, so whitespace in the file does not affect the checksum. */

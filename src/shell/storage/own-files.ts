@@ -27,6 +27,13 @@ export class FilesTakenError extends Failure {
   }
 }
 
+/** The last `bytes` of a file's contents, at the offset `at`. Only a `filler` may follow them. */
+interface Ending {
+  readonly bytes: Uint8Array;
+  readonly at: number;
+  readonly filler: number | null;
+}
+
 /** Remembers what a server last read or wrote in one of its files, and checks that it is there. */
 export class OwnFile<Contents = unknown> {
   readonly path: string;
@@ -36,8 +43,7 @@ export class OwnFile<Contents = unknown> {
   /** Whether new contents were saved since the server started. */
   hasSaved = false;
   readonly #fs: Reader;
-  #expected: { readonly bytes: Uint8Array; readonly at: number } | 'no file' | 'anything' =
-    'anything';
+  #expected: Ending | 'no file' | 'anything' = 'anything';
 
   constructor(path: string, fs: Reader, format: FileFormat<Contents>) {
     this.path = path;
@@ -45,9 +51,9 @@ export class OwnFile<Contents = unknown> {
     this.#fs = fs;
   }
 
-  /** Notes that the file ends with `bytes`, at the offset `at`. Null stands for no file. */
-  remember(bytes: Uint8Array | null, at = 0): void {
-    this.#expected = bytes === null ? 'no file' : { bytes, at };
+  /** Notes the file's `Ending`. Null stands for no file. */
+  remember(bytes: Uint8Array | null, at = 0, filler: number | null = null): void {
+    this.#expected = bytes === null ? 'no file' : { bytes, at, filler };
   }
 
   /**
@@ -76,20 +82,23 @@ export class OwnFile<Contents = unknown> {
   }
 
   /**
-   * Tests whether this open file has the remembered bytes, and nothing was appended to them. A zero
-   * after them is preallocated space. Throws if no file was expected.
+   * Tests whether this open file has the remembered bytes, and nothing was appended to them.
+   * Throws if no file was expected.
    */
   hasContents(file: number): boolean {
     if (this.#expected === 'anything' || this.#fs.readSync === undefined) return true;
     if (this.#expected === 'no file') throw new FilesTakenError(this.path);
-    const { bytes, at } = this.#expected;
-    const found = Buffer.allocUnsafe(bytes.length + 1).fill(0, bytes.length);
-    for (let length = 0; length < bytes.length; ) {
+    const { bytes, at, filler } = this.#expected;
+    const found = Buffer.allocUnsafe(bytes.length + 1);
+    const expectedLength = filler === null ? bytes.length : found.length;
+    let length = 0;
+    while (length < expectedLength) {
       const count = this.#fs.readSync(file, found, length, found.length - length, at + length);
       if (count === 0) return false;
       length += count;
     }
-    return found.at(-1) === 0 && found.subarray(0, -1).equals(bytes);
+    const next = length > bytes.length ? found.at(-1) : null;
+    return next === filler && found.subarray(0, -1).equals(bytes);
   }
 }
 

@@ -1,18 +1,32 @@
 /**
  * The file `<uid>.ids`, in which a server keeps its `IdRecord`. The marker holds a copy, so the
  * server can lose either file.
+ *
+ * The server's *stamp* is the ctime of `<uid>.stamp`, a file that no save touches. Tools do not
+ * set a ctime, so a copy by `cp` or `tar` has another one. Renaming the directory keeps it.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { ANY_UID, isBoolean, isListOf, isObjectOf, isUid } from '../../checks/shapes.ts';
-import type { Uid } from '../../composable-paxos.ts';
 import {
+  ANY_UID,
+  isBoolean,
+  isListOf,
+  isObjectOf,
+  isUid,
+  orMissing,
+  orNull,
+} from '../../checks/shapes.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import { isCount, isShortText } from '../../fields.ts';
+import {
+  createRecord,
   type IdRecord,
   type IdStorage,
   isNewerId,
+  NO_STAMP,
   PLACEHOLDER_ID,
-} from '../../trouble/storage-ids.ts';
+} from '../../trouble/id-record.ts';
 import { isStorageId, isStorageIds } from '../../wire/storage-id-claims.ts';
 import { describeError, Failure } from '../runtime/failure.ts';
 import { decodeTextFile } from '../runtime/text-file.ts';
@@ -29,7 +43,14 @@ const isIdRecord = isObjectOf({
   predatesId: isBoolean,
   olderPeers: isListOf(isUid),
   peers: isStorageIds,
+  // Version 1 lacks these.
+  isNew: orMissing(isBoolean),
+  stamp: orMissing(orNull(isShortText)),
+  newPeers: orMissing(isStorageIds),
+  witness: orMissing(orNull(isObjectOf({ peer: isUid, saves: isCount }))),
 });
+const VERSION = 2;
+const STAMP_TEXT = 'A server tells by the ctime of this file whether its files are a copy.\n';
 
 /** The line of the marker that holds the copy. */
 const COPY_LINE = /^\{.*\n?/m;
@@ -39,13 +60,14 @@ export class StorageIdFile implements IdStorage {
   readonly copy = {
     load: () => this.#loadCopy(),
     save: (record: IdRecord) => {
-      this.#replaceCopy(String(withChecksum(record)));
+      this.#replaceCopy(String(encodeRecord(record)));
       this.#record = record;
     },
   };
   readonly #directory: StateDirectory;
   readonly #ownFile: OwnFile<IdRecord>;
   readonly #markerPath: string;
+  readonly #stampPath: string;
   #hasState: boolean;
   /** The record that was last loaded or saved, in this file or in its copy. */
   #record: IdRecord | null = null;
@@ -58,11 +80,12 @@ export class StorageIdFile implements IdStorage {
       read: (path) => parseRecord(this.#directory.read(path) ?? new Uint8Array()),
       isAhead: hasNewerIds,
       continues: (a, b) => isDeepStrictEqual(a, b) || (a.id === b.id && hasNewerIds(a, b)),
-      encode: withChecksum,
+      encode: encodeRecord,
     });
     this.#directory = new StateDirectory(directory, uid, fs, process.platform);
     this.#directory.hasOwnId = () => this.hasOwnId();
     this.#markerPath = pathOf('mark');
+    this.#stampPath = pathOf('stamp');
     this.#hasState = statePathsOf(directory, uid).some(fs.existsSync);
   }
 
@@ -83,9 +106,23 @@ export class StorageIdFile implements IdStorage {
 
   save(record: IdRecord): void {
     this.#directory.save(this.#ownFile, record, () =>
-      this.#directory.replaceOwn(this.#ownFile, withChecksum(record)),
+      this.#directory.replaceOwn(this.#ownFile, encodeRecord(record)),
     );
     this.#record = record;
+  }
+
+  readStamp(): string | null {
+    const options = { bigint: true, throwIfNoEntry: false } as const;
+    const stats = withFileErrors(this.#stampPath, 'read', () =>
+      fs.lstatSync(this.#stampPath, options),
+    );
+    return stats === undefined ? null : String(stats.ctimeNs);
+  }
+
+  writeStamp(): string {
+    const write = () => this.#directory.writeInPlace(this.#stampPath, STAMP_TEXT);
+    withFileErrors(this.#stampPath, 'written', write);
+    return this.readStamp() ?? NO_STAMP;
   }
 
   /** Writes the record again if another program has changed the file. Throws like `save`. */
@@ -181,10 +218,14 @@ function copyLineOf(markerText: string): string {
   return COPY_LINE.exec(markerText)?.[0] ?? '';
 }
 
+function encodeRecord(record: IdRecord): Buffer {
+  return withChecksum(record, VERSION);
+}
+
 function parseRecord(bytes: Uint8Array): IdRecord {
   // An operator may have restored the record with PowerShell's `>`, which writes UTF-16.
-  const { state } = parseStateFile(Buffer.from(decodeTextFile(bytes)));
-  if (isIdRecord(state, ANY_UID)) return state;
+  const { state } = parseStateFile(Buffer.from(decodeTextFile(bytes)), VERSION);
+  if (isIdRecord(state, ANY_UID)) return createRecord(state.id, { isNew: false, ...state });
   const fields = 'id, hasState, predatesId, olderPeers and peers';
   throw new Error(`the file is not a valid record of storage ids: expected the fields ${fields}`);
 }

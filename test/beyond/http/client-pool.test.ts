@@ -27,7 +27,7 @@ for (const [condition, fields, isCounted] of [
       },
     );
     let polls = 0;
-    pool.ownServer = { uid: 'A', pollPeers: () => void polls++ };
+    pool.ownServer = { uid: 'A', pollPeers: () => void polls++, waitsFor: () => [] };
     assert.deepEqual([...(await pool.pingQuorum(250))], isCounted ? ['A', 'B'] : ['A']);
     assert.ok(polls > 0);
   });

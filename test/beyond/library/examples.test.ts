@@ -37,7 +37,7 @@ test('the chat prints each message once, and is recovered from one node, twice',
     await exportState(latest, `${file}.${text}`);
     await assert.rejects(exportState(latest, `${file}.${text}`), /EEXIST/);
     latest = optionsAfterRecovery(latest, `${file}.${text}`);
-    const nodes = await Promise.all([...'AC'].map((uid) => startNode({ ...latest, uid })));
+    const nodes = await Promise.all([...'ACB'].map((uid) => startNode({ ...latest, uid })));
     try {
       await nodes[0]?.propose(text, PATIENT);
       messages.push(text);
@@ -99,7 +99,7 @@ test("without a quorum, the scheduler's stop waits until the node is closed", as
   const node = await (await prepareNodes(t)).start('A', jobs);
   const cutOffMaster: JobNode = {
     ...node,
-    status: () => ({ master: 'A', isMaster: true, hasQuorum: true }),
+    status: () => ({ master: 'A', isMaster: true, hasQuorum: true, isVoting: true }),
     readStale: () => ({ state: ['a'], revision: 1 }),
   };
   const events: string[] = [];

@@ -224,11 +224,12 @@ suite('A journal file', () => {
     fs.unlinkSync(join(directory, 'A.journal'));
     assert.throws(() => open(directory).load(), { message: STATE_IS_MISSING });
     assert.throws(() => new JsonStateFile(directory, 'A').load(), { message: STATE_IS_MISSING });
+    const areLost = () =>
+      [open(directory), new JsonStateFile(directory, 'A')].map((it) => it.isLost);
+    assert.deepEqual(areLost(), [true, true]);
     open(directory).saveAsLost(['A']);
     assert.deepEqual(open(directory).load(), stateAfterDiskLoss('A', ['A']));
-    const expected = { message: /A\.journal exists$/, settingProblem: 'state not lost' };
-    assert.throws(() => open(directory).saveAsLost(['A']), expected);
-    assert.throws(() => new JsonStateFile(directory, 'A').saveAsLost(['A']), expected);
+    assert.deepEqual(areLost(), [false, false]);
   });
 
   test('that is a directory is refused', (t) => {
@@ -302,7 +303,7 @@ suite('A state directory in the other file format (JSON or journal)', () => {
     const path = join(directory, 'A.json');
     writeFileSync(path, readFileSync(path, 'utf8').replace(':7', ':8'));
     assert.throws(() => open(directory).load(), /^Error: its checksum is wrong/);
-    assert.throws(() => open(directory).saveAsLost(['A']), /A\.json exists/);
+    assert.equal(open(directory).isLost, false);
     assert.equal(existsSync(path), true);
   });
 

@@ -1,4 +1,5 @@
 /** Tests `NodeServer`: its errors, its warnings, and that it leaves nothing open. */
+import { readStateOnDisk } from '../../../src/beyond/shell/state-on-disk.ts';
 import '../../../src/beyond/register-all.ts';
 import assert from 'node:assert/strict';
 import { createHook } from 'node:async_hooks';
@@ -198,14 +199,6 @@ suite('NodeServer.start rejects, and leaves nothing open,', () => {
     await assertReleased();
   });
 
-  test('if it is told to rejoin although it has a state', async (t) => {
-    const { stateDirectory, start, assertReleased } = await prepare(t, ['A', 'B', 'C']);
-    saveJournal(stateDirectory, {});
-    const expected = isNodeError('INVALID_OPTIONS', /A\.journal exists; the option rejoin/);
-    await assert.rejects(start({ rejoin: true }), expected);
-    await assertReleased();
-  });
-
   const write = (name: string, text: string) => (directory: string) =>
     fs.writeFileSync(join(directory, name), text);
   const withFields = (fields: object) => (directory: string) => saveJournal(directory, fields);
@@ -329,20 +322,21 @@ test('NodeServer finds out from its peers that it has lost its disk, and can rej
     }
   }
   // Without C, B can learn a link only if A has voted for it.
-  const [first, peer] = [create().server, create({ uid: 'B' }).server];
+  const founder = (uid: string) => create({ uid, newCluster: true }).server;
+  const [first, peer] = [founder('A'), founder('B')];
   await Promise.all([first.start(Watched), peer.start(Watched), chosen.promise]);
   await first.close();
 
   const lost = { stateDirectory: join(stateDirectory, 'new disk') };
   const attempt = create(lost);
-  const error = await attempt.server.start(Replica).then(
-    () => attempt.failure, // on a slow machine, the peers' replies come after the start
-    (thrown) => thrown,
-  );
-  isNodeError('STATE_LOST', /remembers votes.*rejoin: true.*Back up and recover/)(error);
-  const { server } = create({ ...lost, rejoin: true });
-  assert.equal((await server.start(Replica)).votesFrom, null);
+  await attempt.server.start(Replica);
+  const expected = /earlier state of it.*rejoin: true.*Back up and recover/;
+  isNodeError('STATE_LOST', expected)(await attempt.failure);
+  const { server, warning } = create({ ...lost, rejoin: true });
+  await server.start(Replica);
+  assert.match((await warning).message, /rejoins, because it began with an empty/);
   await Promise.all([server.close(), peer.close()]);
+  assert.equal(readStateOnDisk(lost.stateDirectory, 'A')?.votesFrom, null);
   await assertReleased();
 });
 
@@ -386,7 +380,7 @@ suite('NodeServer warns', () => {
     check({ kind: 'storage ids differ', peer: 'B', uid: 'C' }, 'STORAGE', /C has voted with two/);
     check({ kind: 'keeps rejecting', source: 'B', why: 'no' }, 'NETWORK', /message from B: no/);
     check({ kind: 'loopback', why: '', wildcard: '[::]:1' }, 'NETWORK', /:1 in the option listen/);
-    check({ kind: 'rejoin stuck' }, 'STATE_LOST', /without the option rejoin.*Back up and recover/);
+    check({ kind: 'rejoin stuck' }, 'STATE_LOST', /from those files.*Back up and recover/);
   });
 });
 

@@ -49,7 +49,7 @@ test('a retry after a time-out or an abort takes effect once, at any node', asyn
   const timedOut = await assertFails(
     a.propose('x', { timeoutMs: 20, requestId }),
     'OUTCOME_UNKNOWN',
-    /no quorum/,
+    /no vote until B and C/,
   );
   const b = await start('B', machine, { leaseMs: MAX_WINDOW_MS });
   assert.equal(await a.propose('x', { ...PATIENT, requestId }), 'x'.repeat(1_000));
@@ -79,8 +79,10 @@ test('a retry after a time-out or an abort takes effect once, at any node', asyn
 });
 
 test('a command that waits for a quorum can be retried with its requestId', async (t) => {
-  const { start } = await prepareNodes(t);
-  const a = await start('A', COUNTER);
+  const { start, startThree } = await prepareNodes(t);
+  const [a, ...others] = await startThree(COUNTER);
+  await Promise.all(others.map((node) => node.close()));
+  await statusOf(a, ({ hasQuorum }) => !hasQuorum);
   const call = a.propose(1, { timeoutMs: 20 });
   const { requestId } = await assertFails(call, 'OUTCOME_UNKNOWN', /no quorum/);
   await assertFails(a.read({ timeoutMs: 1 }), 'UNAVAILABLE', /no quorum/);
@@ -89,13 +91,13 @@ test('a command that waits for a quorum can be retried with its requestId', asyn
 });
 
 test('a time-out blames overload alone only if the node has answered other calls', () => {
-  const status = { master: 'A', isMaster: true, hasQuorum: true };
+  const status = { master: 'A', isMaster: true, hasQuorum: true, isVoting: true };
   assert.match(explainTimeout('A', ['A', 'B', 'C'], status, 0), /just failed/);
   assert.doesNotMatch(explainTimeout('A', ['A', 'B', 'C'], status, 1), /failed/);
 });
 
 test('a time-out at a follower that hears the master says that it may be unable to send', () => {
-  const status = { master: 'B', isMaster: false, hasQuorum: true };
+  const status = { master: 'B', isMaster: false, hasQuorum: true, isVoting: true };
   for (const answered of [0, 1]) {
     assert.match(explainTimeout('A', ['A', 'B', 'C'], status, answered), /send to the master/);
   }
@@ -105,8 +107,8 @@ test('a node keeps each change of its status for a listener that is busy', async
   const { start } = await prepareNodes(t, 'AB');
   const a = await start('A', COUNTER);
   const told: boolean[] = [];
-  a.subscribeToStatus(async ({ hasQuorum }) => {
-    told.push(hasQuorum);
+  a.subscribeToStatus(async ({ isVoting }) => {
+    told.push(isVoting);
     await a.stopped;
   });
   await start('B', COUNTER);

@@ -1,6 +1,6 @@
 /** End-to-end tests of invalid membership changes, and of joining again after a disk loss. */
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, unlinkSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { removeTree } from '../../../src/programs/common/remove-tree.ts';
@@ -81,43 +81,6 @@ test('a server with a state says that it ignores --join, also with --quiet', asy
   const flags = ['-q', '--state-dir', other.stateDirectory];
   const { program } = await startJoiningServer(t, cluster, 'D', ...flags);
   await program.waitForOutput(/^--join is ignored: D has a state in .*, with the members D;/m);
-});
-
-test('a founder that a misled joiner has stopped gives advice that keeps the data', async (t) => {
-  const cluster = await startCluster(t, { uids: ['A'], flags: ['--members'] });
-  const founder = cluster.server('A');
-  const removeJoinerFiles = () => {
-    const names = readdirSync(cluster.stateDirectory).filter((name) => name.startsWith('D.'));
-    for (const name of names) unlinkSync(join(cluster.stateDirectory, name));
-  };
-  assertPrints(await client(cluster, 'A', 'kept', '--wait'), /^chosen/);
-  // D is admitted, but exchanges nothing with A.
-  const first = await startJoiningServer(t, cluster, 'D', '--drop', '1');
-  const joinAgain = () =>
-    startJoiningServer(t, cluster, 'D', '--listen', `127.0.0.1:${first.port}`);
-  await first.program.waitForOutput(/listens on/);
-  first.program.signal('SIGKILL');
-  await Promise.all([first.program.exited, founder.kill()]);
-  removeJoinerFiles();
-
-  await founder.start('--state-dir', join(cluster.directory, 'empty'));
-  const misled = await joinAgain();
-  await misled.program.waitForOutput(/listens on/);
-  assertPrints(await client(cluster, 'A', '--add', 'D'), /^done/);
-  await founder.kill();
-  const { stderr } = await run('server.ts', ...founder.commandLine());
-  assert.match(
-    stderr,
-    /split brain.*\nIf D has only just joined, .* stop D, set aside only its files/,
-  );
-
-  misled.program.signal('SIGKILL');
-  await misled.program.exited;
-  removeJoinerFiles();
-  await founder.start();
-  await (await joinAgain()).program.waitForOutput(/listens on/);
-  assertPrints(await client(cluster, 'A', '--add', 'D'), /^done/);
-  assertPrints(await client(cluster, 'A', '--read'), /^"kept"/);
 });
 
 test('server and client reject invalid membership options with exit code 2', async () => {

@@ -1,35 +1,29 @@
-/** Broken on purpose: servers that do not check storage ids, or that have one too early. */
+/** Broken on purpose: servers that vote with a state that they cannot trust. */
 
 import { INVARIANT } from '../../checker/invariants/numbers.ts';
 import { FAULT } from '../fault-names.ts';
-import { SmallStoreReplica } from '../replicas.ts';
 import { BASIC_CLUSTER, defineBugs } from './bug.ts';
 
-/** The setting that makes a simulated server ignore conflicts between storage ids. */
-const WITHOUT_STORAGE_ID_CHECK = { skippedSaveSteps: ['storage ids'] } as const;
+const WITH_WIPED_DISKS = {
+  invariants: [
+    INVARIANT.stability,
+    INVARIANT.validity,
+    INVARIANT.oneValuePerId,
+    INVARIANT.correctReplies,
+  ],
+  faults: [FAULT.temporarilyEmptyDisks],
+};
 
-/** A store that answers reads without a state. */
-class StatelessStoreReplica extends SmallStoreReplica {
-  protected override saveIfStateless(): void {}
-}
-
-const BASIC_BUGS = defineBugs(BASIC_CLUSTER, {
+export const STORAGE_ID_BUGS = defineBugs(BASIC_CLUSTER, {
   'no-storage-ids': {
     description: 'the votes of a server that has started with an empty disk are counted',
-    invariants: [INVARIANT.stability, INVARIANT.validity],
-    faults: [FAULT.temporarilyEmptyDisks],
-    ...WITHOUT_STORAGE_ID_CHECK,
+    ...WITH_WIPED_DISKS,
+    skippedSaveSteps: ['storage ids', 'vouching'],
+  },
+  'no-vouching': {
+    description:
+      'a server votes with an empty disk or a copy, before all peers have vouched for it',
+    ...WITH_WIPED_DISKS,
+    skippedSaveSteps: ['vouching'],
   },
 });
-
-const STORE_BUGS = defineBugs(['store'], {
-  'provisional-storage-ids': {
-    description: 'a server without a state answers a read, under an id that a restart changes',
-    invariants: [INVARIANT.liveness],
-    faults: [FAULT.earlyRestarts, FAULT.faultyMinority],
-    replicaClass: StatelessStoreReplica,
-    skippedSaveSteps: ['empty state'],
-  },
-});
-
-export const STORAGE_ID_BUGS = [...BASIC_BUGS, ...STORE_BUGS];
