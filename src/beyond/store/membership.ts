@@ -70,7 +70,7 @@ export function isChangeInEffect(
 
 /**
  * Returns the member entry for a server that is to vote, or an error message. A joining server is
- * promoted, a voter may change its address, and an unknown server is added only with `--force`.
+ * promoted, a voter may change its address, and an unknown server is refused.
  */
 function makeVoter(
   uid: Uid,
@@ -80,11 +80,9 @@ function makeVoter(
 ): Member | string {
   const existing = members[uid];
   if (existing === undefined) {
-    // Only a forced change needs an address. Otherwise the server supplies it when it joins.
-    const newAddress = isForced ? address : '';
-    const why = validateNewMember(uid, newAddress, used);
-    if (why !== null) return why;
-    if (isForced) return { address: address ?? '', role: 'voting' };
+    if (used.includes(uid)) return STORE_REASON.nameUsed(uid, newNameFor(uid, used));
+    // Only the simulator asks for this, in stories too. A real server learns its members by joining.
+    if (isForced && address !== null) return { address, role: 'voting' };
     return `${uid} has not joined: start it with --join first`;
   }
   const hasMoved = address !== null && address !== existing.address;

@@ -85,22 +85,19 @@ test('a passive server learns chosen values, but cannot be made a voting member'
   assert.equal((await passive.program.end()).code, 0);
 });
 
-test('--add needs --force for a server that has not joined, and refuses used names', async (t) => {
+test('--add refuses a server that has not joined, even with --force, and a used name', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members'] });
-  const port = await freePort();
-  const newMember = `D=127.0.0.1:${port}`;
+  for (const args of [[`D=127.0.0.1:${await freePort()}`], ['D', '--force']]) {
+    assertRefused(
+      await client(cluster, 'A', '--add', ...args),
+      /: D has not joined: start it with/,
+    );
+  }
+  assertPrints(await client(cluster, 'A', '--remove', 'C'), DONE);
   assertRefused(
-    await client(cluster, 'A', '--add', newMember),
-    /: D has not joined: start it with --join/,
+    await client(cluster, 'A', '--add', 'C'),
+    /: the name C was given before: take a new one, like C2\n$/,
   );
-  assertPrints(await client(cluster, 'A', '--add', newMember, '--force'), DONE);
-  assertPrints(await client(cluster, 'B', '--add', 'D'), DONE); // idempotent
-  assertPrints(await client(cluster, 'A', '--remove', 'D'), DONE);
-  assertRefused(
-    await client(cluster, 'A', '--add', newMember, '--force'),
-    /: the name D was given before: take a new one, like D2\n$/,
-  );
-  assertPrints(await client(cluster, 'A', 'on', '--wait'), /^chosen in instance [0-9]+/);
 });
 
 test('a server whose flags do not match the cluster cannot join, and says why', async (t) => {

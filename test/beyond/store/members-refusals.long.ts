@@ -19,10 +19,10 @@ test('invalid membership changes are refused with a reason, and change nothing',
     [['--remove', 'A,B'], /: the last server that votes cannot be removed\n$/],
     [['--remove', 'E'], /: there is no member E\n$/],
     [['--add', 'D=127.0.0.1:9'], /: D has not joined: start it with --join first\n$/],
-    [['--add', 'B2=127.0.0.1:9', '--force', '--remove', 'E'], /: there is no member E\n$/],
+    [['--add', 'B2', '--remove', 'E'], /: there is no member E\n$/],
     [
-      ['--add', `D=127.0.0.1:${cluster.server('B').port}`, '--force'],
-      /: 127\.0\.0\.1:[0-9]+ is the address of B already, so D cannot use it: .*\n$/,
+      ['--add', `A=127.0.0.1:${cluster.server('B').port}`],
+      /: 127\.0\.0\.1:[0-9]+ is the address of [AB] already, so [AB] cannot use it: .*\n$/,
     ],
   ];
   for (const [args, expected] of refusals) {
@@ -60,16 +60,13 @@ test('a server that lost its disk can join again only if never a voter', async (
     await client(cluster, 'B', '--add', 'D'),
     /^done as of instance [0-9]+, and a quorum/,
   );
-  const forceAddArgs = ['--add', 'D2=127.0.0.1:9', '--force'];
-  assertPrints(await client(cluster, 'B', ...forceAddArgs), /^done/);
-  assertPrints(await client(cluster, 'B', '--remove', 'D2'), /^done/);
-  assertPrints(await client(cluster, 'D', 'fired'), /^$/); // the other servers know D's address
-  assertPrints(await client(cluster, 'D', '--read'), /^"fired" is the value/);
+  assertPrints(await client(cluster, 'D', 'hello'), /^chosen/); // the other servers know D's address
+  assertPrints(await client(cluster, 'D', '--read'), /^"hello" is the value/);
   second.program.signal('SIGKILL');
   await second.program.exited;
   assertRefused(
     await (await joinWithEmptyDisk()).program.end(),
-    /the name D is already taken by .* join under a new name, like D3\n$/,
+    /the name D is already taken by .* join under a new name, like D2\n$/,
   );
 });
 
@@ -103,6 +100,8 @@ test('server and client reject invalid membership options with exit code 2', asy
     [['A', '--add', 'dd'], /a server name must be like D or D2/],
     [['A', '--remove', 'B,B'], /named twice/],
     [['A', '--force'], /--force requires/],
+    [['A', '--add', 'D=127.0.0.1:9', '--force'], /start a new server with --join/],
+    [['A', '--replace', 'B=D=127.0.0.1:9', '--force'], /start a new server with --join/],
   ];
   for (const [args, expected] of clientCases) {
     const exit = await run('client.ts', ...args);

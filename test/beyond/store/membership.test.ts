@@ -68,7 +68,7 @@ test('invalid membership changes are refused with a reason', () => {
       /^D joined with the address d:1: use that one, or omit the address$/,
     ],
     [{ vote: { F: null } }, /^F has not joined: start it with --join first$/],
-    [{ vote: { F: null }, isForced: true }, /^the address of F is unknown: use F=host:port$/],
+    [{ vote: { F: null }, isForced: true }, /^F has not joined/],
     [{ vote: { F: 'f:1' } }, /^F has not joined/],
     [{ vote: { C: 'c:1' }, isForced: true }, /^the name C was given before: .* like C2$/],
     [{ join: { C: 'c:1' } }, /^the name C was given before/],
