@@ -1,8 +1,10 @@
 /** Tests `client.ts --on-change` with real commands and a fake store. */
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { suite, test } from 'node:test';
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, createReadStream, openSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { suite, type TestContext, test } from 'node:test';
 import { KeyValue } from '../../src/beyond/store/key-value.ts';
 import type { Outcome } from '../../src/client/session.ts';
 import type { KeyState } from '../../src/programs/client/format.ts';
@@ -37,6 +39,30 @@ function createFakeStore(lines: readonly (string | null)[], queryType: 'quorum_q
   };
   return { ask, signal: controller.signal };
 }
+
+/** Returns a command that runs a script. Its `output` resolves when all its processes have ended. */
+function withPipe(t: TestContext, script: string) {
+  const pipe = join(temporaryDirectory(t), 'output');
+  execFileSync('mkfifo', [pipe]);
+  const reader = createReadStream(pipe, 'utf8');
+  const parts: unknown[] = [];
+  reader.on('data', (part) => parts.push(part));
+  const output = once(reader, 'end').then(() => parts.join(''));
+  const command = ['sh', '-c', `exec > "$0"; ${script}`, pipe];
+  return { command, pipe, said: once(reader, 'data'), output };
+}
+
+function imitateWindows(t: TestContext): void {
+  const { platform } = process;
+  Object.defineProperty(process, 'platform', { value: 'win32' });
+  t.after(() => Object.defineProperty(process, 'platform', { value: platform }));
+}
+
+test('--hold is refused on Windows, where it could not stop its command', (t) => {
+  imitateWindows(t);
+  const args = ['A', '--hold', 'job', '--', 'ls'];
+  assert.throws(() => readClientOptions(args, 'keys'), /--hold does not run on Windows/);
+});
 
 suite('A client with --on-change', () => {
   const lines = ['set other x', 'set "a b" "dark blue"', 'set other y', 'delete "a b"'];
@@ -83,6 +109,54 @@ suite('A client with --on-change', () => {
       exitMessage,
       exitMessage,
     ]);
+  });
+
+  test('goes on after a command that cannot be started', NEEDS_SH, async (t) => {
+    const stderr = t.mock.method(console, 'error', () => {});
+    const { ask, signal } = createFakeStore(['set k 1', 'set k 2'], 'query');
+    const script = join(temporaryDirectory(t), 'script');
+    writeFileSync(script, '#!/bin/sh\n', { mode: 0o755 });
+    const writer = openSync(script, 'r+'); // Linux refuses to run a file that is being written
+    t.after(() => closeSync(writer));
+    await watchKey(ask, { key: 'k', command: [script] }, () => {}, signal);
+    assert.equal(stderr.mock.callCount(), process.platform === 'linux' ? 2 : 0);
+  });
+
+  test("stops its command's children when it is stopped", NEEDS_SH, async (t) => {
+    const { command, said, output } = withPipe(t, 'sh -c "echo ready; sleep 30; echo late"; :');
+    const { ask } = createFakeStore(['set k 1'], 'query');
+    const controller = new AbortController();
+    const watching = watchKey(ask, { key: 'k', command }, () => {}, controller.signal);
+    await said;
+    controller.abort();
+    await watching;
+    assert.equal(await output, 'ready\n');
+  });
+
+  test('leaves alone a daemon that a finished command has started', NEEDS_SH, async (t) => {
+    const script = '(while [ ! -e "$0.go" ]; do sleep 0.05; done; echo alive) &';
+    const { command, pipe, output } = withPipe(t, script);
+    const { ask, signal } = createFakeStore(['set k 1'], 'query');
+    await watchKey(ask, { key: 'k', command }, () => {}, signal);
+    writeFileSync(`${pipe}.go`, '');
+    assert.equal(await output, 'alive\n');
+  });
+
+  test('stops its command with taskkill on an imitated Windows', NEEDS_SH, async (t) => {
+    const { command, said, pipe, output } = withPipe(t, 'echo ready; exec sleep 30');
+    const taskkill = '#!/bin/sh\necho "$1 $2 $3" > "$0.args"; kill "$4"\n';
+    writeFileSync(join(dirname(pipe), 'taskkill'), taskkill, { mode: 0o755 });
+    const { PATH } = process.env;
+    process.env['PATH'] = `${dirname(pipe)}:${PATH}`;
+    t.after(() => Object.assign(process.env, { PATH }));
+    imitateWindows(t);
+    const { ask } = createFakeStore(['set k 1'], 'query');
+    const controller = new AbortController();
+    const watching = watchKey(ask, { key: 'k', command }, () => {}, controller.signal);
+    await said;
+    controller.abort();
+    await Promise.all([watching, output]);
+    assert.equal(readFileSync(join(dirname(pipe), 'taskkill.args'), 'utf8'), '/T /F /PID\n');
   });
 
   test('fails if the servers refuse its query because they run without --store', async () => {

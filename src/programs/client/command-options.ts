@@ -9,15 +9,11 @@ import { UsageError } from '../../shell/runtime/failure.ts';
 import type { LockedTask } from './hold.ts';
 import type { KeyWatch } from './on-change.ts';
 
-/**
- * The raw values of `--hold NAME`, `--for MS` and `--on-change KEY`, and of `--wait` (wait until a
- * proposed value is chosen), which conflicts with them.
- */
+/** The raw values of `--hold NAME`, `--for MS` and `--on-change KEY`. */
 export interface ChildCommandFlags {
   readonly hold?: string;
   readonly for?: string;
   readonly onChange?: string;
-  readonly wait?: true;
 }
 
 export type ChildCommandTask =
@@ -66,16 +62,16 @@ export function parseChildCommandTask(
   value: string | undefined,
   hasOtherAction: boolean,
 ): ChildCommandTask | null {
-  const { hold, onChange, wait } = flags;
+  const { hold, onChange } = flags;
   if (hold === undefined && flags.for !== undefined) throw new UsageError('--for requires --hold');
   if (hold === undefined && onChange === undefined) return null;
   if (hold !== undefined && onChange !== undefined) {
     throw new UsageError('--hold cannot be combined with --on-change');
   }
-  if (value !== undefined || wait || hasOtherAction) {
+  if (value !== undefined || hasOtherAction) {
     const flag = hold === undefined ? '--on-change' : '--hold';
     throw new UsageError(
-      `${flag} takes no value to propose, and cannot be combined with --wait or an action ` +
+      `${flag} takes no value to propose, and cannot be combined with an action ` +
         'such as --read: remove them, and put its command after --',
     );
   }
@@ -85,6 +81,10 @@ export function parseChildCommandTask(
       `--on-change needs a key of 1 to ${MAX_KEY_LENGTH} characters, ` +
         `not ${JSON.stringify(onChange)}`,
     );
+  }
+  if (process.platform === 'win32') {
+    const why = 'there it cannot stop its command when the lock is lost';
+    throw new UsageError(`--hold does not run on Windows, because ${why}: run the client in WSL`);
   }
   if (command === null || command.length === 0) throw new UsageError(HOLD_NEEDS_COMMAND);
   return parseHoldTask(hold ?? '', flags.for, command);

@@ -7,16 +7,18 @@
  * older value after a newer one. If the key changes several times between two polls, or while the
  * command runs, only the latest value is reported.
  */
-import { spawn } from 'node:child_process';
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { formatRefusal } from '../../beyond/shell/client/refusal-text.ts';
 import { quoteWord, splitWords } from '../../beyond/store/state-machine.ts';
 import type { SessionRequest } from '../../client/session.ts';
 import { printAdvice } from '../../shell/runtime/advice.ts';
-import { describeError, Failure } from '../../shell/runtime/failure.ts';
+import { Failure } from '../../shell/runtime/failure.ts';
 import type { KeyState } from './format.ts';
 import type { SendRequest } from './hold.ts';
+import { MAX_GRACE_MS, SupervisedCommand } from './supervised-command.ts';
 import { whenAborted } from './watch.ts';
+import { WindowsCommand } from './windows-command.ts';
 
 /** A key, and the command to run when it changes. If the command is empty, the value is printed. */
 export interface KeyWatch {
@@ -75,31 +77,25 @@ function parseEntry(key: string, entry: string | null): KeyState {
  * Runs the command with the key's state in its environment, and waits for it. A failure is printed,
  * and does not stop the polling.
  */
-function runCommand(
-  [program = '', ...args]: readonly string[],
+async function runCommand(
+  command: readonly string[],
   { key, value, version }: KeyState,
   signal: AbortSignal,
 ): Promise<void> {
+  const printError = (why: string) => printAdvice(`error: ${command[0]} ${why}`);
+  if (`${key}${value}`.includes('\0')) {
+    return printError(
+      'was not run: an environment variable cannot hold the zero byte in the key or its value',
+    );
+  }
   const { KEY_VALUE: _inheritedValue, KEY_VERSION: _inheritedVersion, ...inherited } = process.env;
   const valueEnv = value === null ? {} : { KEY_VALUE: value, KEY_VERSION: `${version}` };
   const env = { ...inherited, KEY_NAME: key, ...valueEnv };
-  const printError = (why: string) => printAdvice(`error: ${program} ${why}`);
-  return new Promise((resolve) => {
-    if (`${key}${value}`.includes('\0')) {
-      printError(
-        'was not run: an environment variable cannot hold the zero byte in the key or its value',
-      );
-      return resolve();
-    }
-    const child = spawn(program, args, { stdio: 'inherit', env, signal });
-    child.once('error', (error) => {
-      if (!signal.aborted) printError(`cannot be run: ${describeError(error)}`);
-      if (child.pid === undefined) resolve();
-    });
-    child.once('exit', (code, exitSignal) => {
-      const cause = code === null ? `signal ${exitSignal}` : `exit code ${code}`;
-      if (code !== 0 && !signal.aborted) printError(`ended with ${cause}`);
-      resolve();
-    });
-  });
+  const Command = process.platform === 'win32' ? WindowsCommand : SupervisedCommand;
+  const child = new Command({ command, env, graceMs: MAX_GRACE_MS, mayLeaveProcesses: true });
+  const stop = () => child.abort('the client stops');
+  signal.addEventListener('abort', stop);
+  const code = await child.exitCode;
+  signal.removeEventListener('abort', stop);
+  if (code !== 0 && !signal.aborted) printError(`ended with exit code ${code}`);
 }

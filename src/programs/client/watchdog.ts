@@ -1,5 +1,5 @@
 /**
- * Kills the command of `--hold` if the client dies. No handler runs after SIGKILL, so a shell waits
+ * Kills a supervised command if the client dies. No handler runs after SIGKILL, so a shell waits
  * for the operating system to close the client's end of a pipe.
  */
 import { spawn } from 'node:child_process';

@@ -1,6 +1,6 @@
 /**
- * Runs a command while the client holds a distributed lock (`--hold`). The command is a child
- * process, and is killed if the lock is about to expire or the client dies.
+ * Runs the command of `--hold` or `--on-change` as a child process. The command is killed when the
+ * client asks for that, when a deadline such as the expiry of a lock nears, or if the client dies.
  *
  * The command is signalled as a whole: its process group, and those of its descendants. Timers stop
  * while the machine sleeps, so the deadline is also checked by polling a clock that keeps counting.
@@ -13,14 +13,13 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import type { Writable } from 'node:stream';
-import { onSignal } from '../../shell/program.ts';
 import { printAdvice } from '../../shell/runtime/advice.ts';
 import { describeError, errorCodeOf } from '../../shell/runtime/failure.ts';
 import { SuspendAwareClock } from '../../time/suspend-aware-clock.ts';
 import { ProcessGroups } from './process-groups.ts';
 import { Watchdog } from './watchdog.ts';
 
-const CANNOT_RUN_EXIT_CODE = 126;
+export const CANNOT_RUN_EXIT_CODE = 126;
 const NOT_FOUND_EXIT_CODE = 127;
 const SIGNAL_EXIT_CODE_BASE = 128;
 /** The exit codes of a command that the signals of `abort` have ended. */
@@ -28,12 +27,9 @@ export const STOPPED_EXIT_CODES = [constants.signals.SIGTERM, constants.signals.
   (signal) => SIGNAL_EXIT_CODE_BASE + signal,
 );
 export const NO_RENEWAL_REASON = 'no renewal was confirmed in time';
-const FORWARDED_SIGNALS = ['SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** The longest grace period between SIGTERM and SIGKILL. */
 export const MAX_GRACE_MS = 2_000;
-/** The grace period is at most a fifth of the lock's lifetime. */
-const LIFETIME_TO_GRACE_RATIO = 5;
 /** SIGKILL is due a quarter of the grace period before the deadline, and at most this long. */
 const MAX_MARGIN_MS = 200;
 /** The longest time for which `ps` may hold up a forwarded signal. */
@@ -68,20 +64,21 @@ function buildExecLine(environment: NodeJS.ProcessEnv): string {
   return `exec ${nonShellVariables.length > 0 ? `env --${settings.join('')} ` : ''}"$@" 3<&-`;
 }
 
-export interface LockedCommand {
-  /** The name of the lock under which the command runs. */
-  readonly name: string;
-  /** How long the lock lasts unless it is renewed, in milliseconds. */
-  readonly forMs: number;
+export interface CommandOptions {
   readonly command: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+  /** The time that the command gets between SIGTERM and SIGKILL. */
+  readonly graceMs: number;
+  /** Whether a command that ends by itself may leave processes behind, such as a new daemon. */
+  readonly mayLeaveProcesses: boolean;
 }
 
-export class LockedProcess {
+export class SupervisedCommand {
+  readonly #mayLeaveProcesses: boolean;
   readonly #child: ChildProcess;
   readonly #watchdog: Watchdog;
   /** Null if the command could not be started, or has ended. */
   #groups: ProcessGroups | null = null;
-  /** The time that the command gets between SIGTERM and SIGKILL. */
   readonly graceMs: number;
   /** How long before the deadline SIGKILL is due, because a timer can be late. */
   readonly #marginMs: number;
@@ -105,20 +102,20 @@ export class LockedProcess {
   /** Reports a refused signal, unless the command exits first. */
   #warningTimer: NodeJS.Timeout | undefined;
 
-  /** Starts the command. `token` is the lock's fencing token. */
-  constructor({ name, forMs, command }: LockedCommand, token: number) {
-    const env = { ...process.env, LOCK_NAME: name, LOCK_TOKEN: `${token}` };
-    this.graceMs = Math.min(MAX_GRACE_MS, forMs / LIFETIME_TO_GRACE_RATIO);
+  /** Starts the command. Needs `sh`, and signals to process groups, which Windows lacks. */
+  constructor({ command, env, graceMs, mayLeaveProcesses }: CommandOptions) {
+    this.#mayLeaveProcesses = mayLeaveProcesses;
+    this.graceMs = graceMs;
     this.#marginMs = Math.min(MAX_MARGIN_MS, this.graceMs / 4);
     this.#searchMs = this.graceMs / 2;
     this.#watchdog = new Watchdog(this.#searchMs);
-    const scriptName = 'hold'; // becomes `$0`, which the shell prints in its error messages
+    const scriptName = 'client'; // becomes `$0`, which the shell prints in its error messages
     this.#child = spawn('sh', ['-c', START_SCRIPT, scriptName, ...command], {
       stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
       env,
       detached: true,
     });
-    this.exitCode = this.#waitForExit(name);
+    this.exitCode = this.#waitForExit();
     const { pid } = this.#child;
     if (pid === undefined) return;
     this.#groups = new ProcessGroups(pid, (groups) => this.#watchdog.watch(groups));
@@ -197,7 +194,7 @@ export class LockedProcess {
    * Passes a signal on to the command's own group, as a terminal would. The command may then end
    * and orphan its other groups, so they are listed first.
    */
-  #forward(signal: NodeJS.Signals): void {
+  forward(signal: NodeJS.Signals): void {
     this.#checkDeadline(); // the search must not delay a signal that is due
     if (this.abortReason === null && this.#groups?.isSuspended === false) {
       this.#isListed = this.#groups.search(Math.min(MAX_FORWARD_DELAY_MS, this.#searchMs));
@@ -206,12 +203,12 @@ export class LockedProcess {
     this.#signal(signal, this.#groups?.known.slice(0, 1));
   }
 
-  /** Kills the processes that the command has left: after a normal exit, only its own group. */
+  /** Kills the processes that the command has left: after a normal exit, at most its group. */
   #killRemainder(exitCode: number): void {
     if (this.abortReason !== null) this.#kill();
     else if (this.#wasEndedBySignal(exitCode)) this.#signal('SIGKILL');
     else {
-      this.#signal('SIGKILL', this.#groups?.known.slice(0, 1));
+      if (!this.#mayLeaveProcesses) this.#signal('SIGKILL', this.#groups?.known.slice(0, 1));
       return this.#groups?.resume();
     }
     if (!this.#isListed) printAdvice(INCOMPLETE_WARNING);
@@ -227,16 +224,7 @@ export class LockedProcess {
     return isSoon || exitCode > SIGNAL_EXIT_CODE_BASE;
   }
 
-  #waitForExit(name: string): Promise<number> {
-    const listenerRemovers = FORWARDED_SIGNALS.map((signal) =>
-      onSignal(signal, () => this.#forward(signal)),
-    );
-    // Ignore Ctrl-Z: it would suspend the client, which renews the lock, but not the command.
-    const ignoreSuspend = () =>
-      printAdvice(
-        `Ctrl-Z is ignored while the lock ${name} is held: a suspended client cannot renew it`,
-      );
-    process.on('SIGTSTP', ignoreSuspend);
+  #waitForExit(): Promise<number> {
     return new Promise((resolve) => {
       const finish = (code: number) => {
         this.#groups = null;
@@ -244,8 +232,6 @@ export class LockedProcess {
         clearTimeout(this.#signalTimer);
         clearTimeout(this.#warningTimer);
         this.#watchdog.dismiss();
-        for (const remove of listenerRemovers) remove();
-        process.off('SIGTSTP', ignoreSuspend);
         resolve(code);
       };
       this.#child.once('error', (error) => {

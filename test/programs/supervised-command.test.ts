@@ -1,4 +1,5 @@
 /** Tests that the command of `--hold` is stopped as a whole, and in time. */
+
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -6,12 +7,9 @@ import { createReadStream, existsSync, readFileSync, writeFileSync } from 'node:
 import { delimiter, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { suite, type TestContext, test } from 'node:test';
-import {
-  LockedProcess,
-  MAX_GRACE_MS,
-  suspendAwareNow,
-} from '../../src/programs/client/locked-process.ts';
+import { startUnderLock } from '../../src/programs/client/hold.ts';
 import { ProcessGroups } from '../../src/programs/client/process-groups.ts';
+import { MAX_GRACE_MS, suspendAwareNow } from '../../src/programs/client/supervised-command.ts';
 import { longTest } from '../support/extent.ts';
 import { NEEDS_SH } from '../support/platform.ts';
 import { startCluster, startProgram, temporaryDirectory } from '../support/processes.ts';
@@ -34,7 +32,7 @@ async function start(t: TestContext, script: string) {
   const pipe = join(temporaryDirectory(t), 'output');
   execFileSync('mkfifo', [pipe]);
   const command = [...BASH, `exec > "$0" 2> /dev/null; ${script}`, pipe];
-  const child = new LockedProcess({ name: 'job', forMs: 30_000, command }, 1);
+  const child = startUnderLock({ name: 'job', forMs: 30_000, command }, 1);
   t.after(() => child.abort('the test is over')); // a failed test may leave it suspended
   let text = '';
   const reader = createReadStream(pipe, 'utf8').on('data', (part) => {
@@ -98,7 +96,7 @@ function replacePs(t: TestContext, script: string): void {
   process.env['PATH'] = pathWith(t, { ps: script });
 }
 
-suite('LockedProcess', NEEDS_SH, () => {
+suite('SupervisedCommand', NEEDS_SH, () => {
   test('kills descendants in other groups, although SIGTERM ends their parents', async (t) => {
     stopTime(t);
     const { child, output } = await start(t, inOtherGroup(inOtherGroup(JOB)));
