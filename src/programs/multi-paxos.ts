@@ -52,7 +52,7 @@ Examples:
   multi-paxos start
   multi-paxos demo
   multi-paxos server A
-  multi-paxos client A hello --wait
+  multi-paxos client A hello
   multi-paxos server --help
   multi-paxos --version
 `);

@@ -86,7 +86,7 @@ const START_B_C_LIKE_A = 'like A';
 const TRACED = [
   'node --import tsx server.ts B --trace b.ndjson',
   'node --import tsx server.ts C --trace c.ndjson',
-  client('A hello --wait'),
+  client('A hello'),
 ];
 
 /** The setup steps that a page describes only in prose, by page and by the command they precede. */
@@ -98,10 +98,10 @@ const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly stri
     ],
   },
   'src/docs/state-file.adoc': {
-    'npm run journal -- journals/A.journal': [START_B_C_LIKE_A, client('A hello --wait')],
+    'npm run journal -- journals/A.journal': [START_B_C_LIKE_A, client('A hello')],
   },
   'src/learn/diagram/README.adoc': { 'npm run diagram -- a.ndjson b.ndjson c.ndjson': TRACED },
-  'src/programs/README.adoc': { [client('A hello --wait')]: start('ABC') },
+  'src/programs/README.adoc': { [client('A hello')]: start('ABC') },
   'src/trace/README.adoc': { 'npm run check -- a.ndjson b.ndjson c.ndjson': TRACED },
 };
 
@@ -110,7 +110,7 @@ const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly stri
  * B starts, B puts off compaction for a second, and no line shows when that second is over.
  */
 const TYPING_TIMES_MS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
-  'src/docs/tutorial/log.adoc': { [client('A "set color blue" --wait')]: 1_100 },
+  'src/docs/tutorial/log.adoc': { [client('A "set color blue"')]: 1_100 },
 };
 
 /** Returns the commands of a page that this test types. */

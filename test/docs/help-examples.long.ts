@@ -80,9 +80,9 @@ const join = (uid: string, port: number) =>
 /** A setup step: stop all servers. */
 const STOP = 'Ctrl-C';
 
-const VALUE_CHOSEN = [...cluster(), client('A hello --wait')];
-const KEY_SET = [...cluster('--store'), client('A "set color blue" --wait')];
-const MEMBERS = [...cluster('--members --new-cluster'), client('A hello --wait')];
+const VALUE_CHOSEN = [...cluster(), client('A hello')];
+const KEY_SET = [...cluster('--store'), client('A "set color blue"')];
+const MEMBERS = [...cluster('--members --new-cluster'), client('A hello')];
 const BACKUPS = [
   ...KEY_SET,
   STOP,
@@ -97,7 +97,7 @@ const SETUP_STEPS: readonly (readonly [example: RegExp, steps: readonly string[]
   [/server\.ts D --join|client\.ts A --members/, MEMBERS],
   [/server\.ts D --members|--add D/, [...MEMBERS, join('D', 1237)]],
   [/--replace B=E,C=F/, [...MEMBERS, join('E', 1237), join('F', 1238)]],
-  [/--transfer/, [...cluster('--master'), client('A hello --wait')]],
+  [/--transfer/, [...cluster('--master'), client('A hello')]],
   [/backup\.sh/, [...KEY_SET, script('backup.sh', 'true')]],
   [/ color|--hold/, KEY_SET],
   [

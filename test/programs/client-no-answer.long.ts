@@ -67,7 +67,7 @@ test('a timeout names the servers that answer the client, but not each other', a
 
 test('a server without a key says that a client has one', async (t) => {
   const cluster = await startCluster(t, { uids: ['A'] });
-  await client(cluster, 'A', 'hello', ...createKey(cluster));
+  await client(cluster, 'A', 'hello', '--no-wait', ...createKey(cluster));
   await cluster.server('A').program.waitForOutput(/sealed with a key/);
 });
 
@@ -100,24 +100,5 @@ suite('--any', () => {
       for (const { port } of cluster.servers) await sendBytes(port, 'not asked');
       assert.doesNotMatch(String(await Promise.all(firstDatagrams)), /not asked/, action);
     }
-  });
-
-  test('sends no value to a rejoining server, which would refuse it', async (t) => {
-    const cluster = await startCluster(t);
-    await Promise.all(['B', 'C'].map((uid) => cluster.server(uid).kill()));
-    await cluster.server('C').start('--rejoin', '--state-dir', join(cluster.directory, 'empty'));
-    for (let run = 0; run < 8; run += 1) assertPrints(await client(cluster, '--any', 'x'), /^$/);
-    await cluster.server('C').interrupt();
-    assert.doesNotMatch(JSON.stringify(cluster.server('C').events), /"propose"/);
-  });
-
-  test('sends a value to a follower while the lease of a dead master lasts', async (t) => {
-    const cluster = await startCluster(t, { master: true });
-    const { stdout } = await client(cluster, 'A', 'first', '--wait', '--json');
-    await cluster.server(JSON.parse(stdout).server).kill();
-    assertPrints(await client(cluster, '--any', 'apple'), /^$/);
-    await cluster.waitFor('a follower to get the value', () => {
-      return cluster.servers.some(({ events }) => JSON.stringify(events).includes('apple'));
-    });
   });
 });

@@ -82,7 +82,7 @@ test('the client sends any other value, with a note if it may be meant as a flag
   const printed = t.mock.method(console, 'error', () => {}).mock;
   const assertSent = (...args: string[]) => {
     const { task } = readClientOptions(['A', ...args], 'lines');
-    assert.deepEqual(task, { kind: 'fire', value: args.at(-1) });
+    assert.deepEqual(task, { kind: 'set', value: args.at(-1) });
   };
   for (const value of ['read', '-5', '— a quotation', '—hello', '—wait for me']) assertSent(value);
   assertSent('--', '--ready');

@@ -42,8 +42,7 @@ test('A client that talks to a cluster with a master', async (t) => {
   });
 
   await t.test('finds the master without being given a server', async () => {
-    assertPrints(await client('--any', 'fired'), /^$/);
-    await cluster.waitFor('the fired value', () => cluster.agreesOn('fired'));
+    assertPrints(await client('--any', 'hello'), /^chosen in /);
   });
 
   await t.test('learns which server is master, and for how long', async () => {
@@ -128,18 +127,16 @@ suite('A client that talks to mock servers', () => {
   });
 
   test('reads values from stdin, skips blank lines, and names an invalid line', async (t) => {
-    const { client, heard } = await fakeServers(t, {});
+    const { client, heard } = await fakeServers(t, answers);
     const long = 'x'.repeat(MAX_VALUE_BYTES);
     const exit = await client(['B', '-'], `one\r\n \t\ntwo\n${long}\nthree\n`);
-    assertFails(
-      exit,
-      1,
-      /^error: line 4: the value takes 32770 .*; the remaining lines were not sent\n$/,
+    assert.deepEqual([exit.code, exit.stdout], [1, chosenLine.repeat(2)]);
+    assert.match(
+      exit.stderr,
+      /^error: line 4: the value takes 32770 .*; the remaining lines were/m,
     );
-    assert.deepEqual(
-      heard.map(([, message]) => message),
-      ['one', 'two'].map((value) => ({ type: 'propose', value })),
-    );
+    const values = heard.flatMap(([, message]) => ('value' in message ? [message.value] : []));
+    assert.deepEqual([...new Set(values)], ['one', 'two']);
     const noValuePattern = /^error: no value was given, as an argument or on standard input: /;
     assertFails(await client(['B'], ''), 2, noValuePattern);
   });

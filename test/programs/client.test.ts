@@ -69,7 +69,7 @@ test('A client that talks to a cluster without a master', async (t) => {
   const client = (...args: string[]) => runClient(cluster, ...args);
 
   await t.test('waits until its value is chosen, and says in which instance', async () => {
-    const result = await client('A', 'hello', '--wait');
+    const result = await client('A', 'hello');
     assertPrints(result, /^chosen in instance 1, answered by [ABC]\n$/);
   });
 
@@ -103,11 +103,9 @@ test('A client that talks to a cluster without a master', async (t) => {
     assert.deepEqual(Object.keys(heardMs), ['A', 'C']);
   });
 
-  await t.test('picks a server itself, whether it waits for the answer or not', async () => {
+  await t.test('picks a server itself', async () => {
     const answered = /^chosen in instance [0-9]+, answered by [ABC]\n$/;
     assertPrints(await client('--any', 'any', '--wait'), answered);
-    assertPrints(await client('--any', 'fired'), /^$/);
-    await cluster.waitFor('the fired value', () => cluster.agreesOn('fired'));
   });
 
   await t.test('escapes control characters in a value', async () => {
@@ -244,8 +242,11 @@ suite('The command line of the client', () => {
       [['A'], /there is no value/],
       [['A', '--wait'], /there is no value/],
       [['A', 'x', '--local'], /--local requires --read/],
-      [['A', 'x', '--json'], /--json prints answers, .* --wait/],
-      [['A', 'x', '--timeout', '5'], /--timeout requires --wait/],
+      [['A', 'x', '--no-wait', '--json'], /--no-wait expects no answer/],
+      [['A', 'x', '--no-wait', '--timeout', '5'], /--no-wait expects no answer/],
+      [['--any', 'x', '--no-wait'], /--no-wait sends one value to one server/],
+      [['A', '-', '--no-wait'], /--no-wait sends one value to one server/],
+      [['D', 'x', '--no-wait'], /there is no server D in config.ts: name one of A, B, C/],
       [['A', '--read', '--timeout', '1.5'], /--timeout must be a whole number/],
       [['A', 'x', '--any'], /--any picks the server/],
       [['A', '--status', '--any'], /--any picks the server itself.*: leave out "A"/],
@@ -266,10 +267,9 @@ suite('The command line of the client', () => {
       [['A', '--status', '--bar'], /unknown option '--bar'; see --help$/],
       [['A', '--hold', 'x', '--fro', '5', '--', 'ls', '-l'], /unknown option '--fro'/],
       [['A', '--hold', 'x', '--timout', '5', '--', 'ls'], /A --hold x --timeout 5 -- ls$/],
-      [['A', '--read', '--wait'], /--wait applies only when setting a value: leave out/],
+      [['A', '--read', '--no-wait'], /--no-wait sends one value/],
       [['A', '--transfer', 'B', '--read'], /--transfer cannot be combined with --read/],
       [['A', 'x', '--transfer', 'B'], /a value cannot be combined with another action/],
-      [['A', '--transfer', 'B', '--wait'], /--wait applies only when setting a value/],
       [['X02', '--read'], /a server name must be like D or D2, not "X02"/],
       [['A', '--wait', 'x'.repeat(MAX_VALUE_BYTES)], /the limit is 32768 bytes/],
     ];
@@ -280,23 +280,21 @@ suite('The command line of the client', () => {
         args.join(' '),
       );
     }
-    const withTimeout = ['A', '-', '--timeout', '5'];
-    assert.throws(() => readClientOptions(withTimeout, 'lines'), /--timeout requires --wait/);
-    assert.equal(readClientOptions([...withTimeout, '--wait'], 'lines').timeoutMs, 5);
   });
 
   test('is parsed into the right action, also with --any or a lower-case server name', () => {
-    const lines = { kind: 'lines', waits: false };
+    const lines = { kind: 'lines' };
     for (const [args, input, task] of [
       [['A'], 'keys', { kind: 'prompt' }],
       [['A'], 'lines', lines],
       [['A', '-'], 'keys', lines],
-      [['--any', '-', '--wait'], 'keys', { ...lines, waits: true }],
-      [['A', '-5'], 'keys', { kind: 'fire', value: '-5' }],
-      [['A', '--', '--foo'], 'keys', { kind: 'fire', value: '--foo' }],
-      [['a ', ' x '], 'keys', { kind: 'fire', value: ' x ' }],
-      [['--any', 'B'], 'keys', { kind: 'fire', value: 'B' }],
-      [['--any', '--', 'B'], 'keys', { kind: 'fire', value: 'B' }],
+      [['--any', '-', '--wait'], 'keys', lines],
+      [['A', 'x', '--no-wait'], 'keys', { kind: 'fire', to: 'A', value: 'x' }],
+      [['A', '-5'], 'keys', { kind: 'set', value: '-5' }],
+      [['A', '--', '--foo'], 'keys', { kind: 'set', value: '--foo' }],
+      [['a ', ' x '], 'keys', { kind: 'set', value: ' x ' }],
+      [['--any', 'B'], 'keys', { kind: 'set', value: 'B' }],
+      [['--any', '--', 'B'], 'keys', { kind: 'set', value: 'B' }],
       [['a', '--transfer', 'b2'], 'keys', { kind: 'transfer', to: 'B2' }],
     ] as const) {
       assert.deepEqual(readClientOptions(args, input).task, task);
@@ -306,10 +304,10 @@ suite('The command line of the client', () => {
 
   test('is explained with examples by --help all', async () => {
     const { stdout, code } = await run('client.ts', '--help', 'all');
-    assert.match(stdout.replaceAll(/\s+/g, ' '), / 0 answered, even if the result is a failure/);
+    assert.match(stdout.replaceAll(/\s+/g, ' '), / 3 a store's command has failed/);
     assert.equal(code, 0);
     const queryFlags = ['--read', '--local', '--status', '--watch', '--json', '--transfer'];
-    for (const flag of ['--wait', '--any', ...queryFlags]) {
+    for (const flag of ['--no-wait', '--any', ...queryFlags]) {
       assert.match(stdout, new RegExp(`node --import tsx client.ts .*${flag}`), flag);
     }
   });

@@ -44,7 +44,8 @@ suite('The client', () => {
 
   test('reports an error if no server is listening', async (t) => {
     const cluster = await prepareCluster(t);
-    assertFails(await client(cluster, 'A', 'hello'), 1, /no server listens on 127\.0\.0\.1:/);
+    const exit = await client(cluster, 'A', 'hello', '--timeout', '100');
+    assertFails(exit, 1, /the request was not sent; check that servers run at 127\.0\.0\.1:/);
   });
 
   test('lists the valid server names if it is given an unknown one', async () => {

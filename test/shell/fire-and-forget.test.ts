@@ -6,18 +6,17 @@ import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { longTest } from '../support/extent.ts';
-import { NEEDS_ICMP } from '../support/platform.ts';
 import { type Cluster, prepareCluster, startProgram } from '../support/processes.ts';
 
 /**
- * Fails the sends with these numbers as Node does after a firewall's EPERM: only in a callback.
+ * Fails the send with this number as Node does after a firewall's EPERM: only in a callback.
  * Also stretches the timeout of the handshake, so that a slow server fails no test.
  */
-const refuseSends = (...numbers: number[]) => `
+const refuseSend = (number: number) => `
   const { setTimeout } = globalThis;
   globalThis.setTimeout = (callback, ms) => setTimeout(callback, 100 * ms);
   Socket.prototype.send = function (...args) {
-    if (![${numbers}].includes(++count)) return send.apply(this, args);
+    if (++count !== ${number}) return send.apply(this, args);
     const error = Object.assign(new Error('send EPERM'), { errno: -${constants.errno.EPERM} });
     if (typeof args.at(-1) === 'function') process.nextTick(args.at(-1), error);
   };`;
@@ -39,7 +38,7 @@ async function prepare(t: TestContext, hasKey: boolean) {
 }
 
 /** Runs a client for A, after the code in `fault` has replaced the `send` of its sockets. */
-function runClient(t: TestContext, cluster: Cluster, fault: string, args: string[], input = '') {
+function runClient(t: TestContext, cluster: Cluster, fault: string, args: string[]) {
   const preload = join(cluster.directory, 'fault.mjs');
   const source = `import { Socket } from 'node:dgram';
     const { send } = Socket.prototype;
@@ -47,68 +46,40 @@ function runClient(t: TestContext, cluster: Cluster, fault: string, args: string
     ${fault}`;
   writeFileSync(preload, source);
   const node = [process.execPath, '--import', pathToFileURL(preload).href];
-  const allArgs = ['A', ...args, '--cluster', cluster.clusterFile];
-  const client = startProgram(t, 'client.ts', allArgs, { node, hasInput: true });
-  client.type(input);
-  client.endInput();
-  return client.end();
+  const allArgs = ['A', 'x', '--no-wait', ...args, '--cluster', cluster.clusterFile];
+  return startProgram(t, 'client.ts', allArgs, { node }).end();
 }
 
-// With a key, a value takes three sends: two that ask for the handshake, and then the value.
-suite('A client without --wait', { concurrency: 4 }, () => {
-  for (const [what, hasKey, numbers] of [
-    ['its value', false, [1]],
-    ['both requests for a handshake', true, [1, 2]],
-    ['its value after the handshake', true, [3]],
+// With a key, a value takes two sends: one that opens the session, and then the value.
+suite('A client with --no-wait', { concurrency: 4 }, () => {
+  for (const [what, hasKey, number] of [
+    ['its value', false, 1],
+    ['its request for a handshake', true, 1],
+    ['its value after the handshake', true, 2],
   ] as const) {
     test(`exits with 1 if the kernel refuses ${what}`, async (t) => {
       const { cluster, flags } = await prepare(t, hasKey);
       await cluster.start(...flags);
-      const { code, stderr } = await runClient(t, cluster, refuseSends(...numbers), [
-        'x',
-        ...flags,
-      ]);
+      const { code, stderr } = await runClient(t, cluster, refuseSend(number), flags);
       assert.equal(code, 1);
       assert.match(stderr, /^error: cannot send the message to 127\.0\.0\.1:\d+: .*EPERM\)?\n$/);
     });
   }
 
-  test('stops at the piped line that the kernel refuses', async (t) => {
-    const { cluster } = await prepare(t, false);
-    await cluster.start();
-    const { code, stderr } = await runClient(t, cluster, refuseSends(2), [], 'one\ntwo\nthree\n');
-    assert.equal(code, 1);
-    assert.match(stderr, /^error: line 2: cannot send .*EPERM.*remaining lines were not sent\n$/);
-  });
-
-  for (const number of [1, 2]) {
-    test(`delivers its value if only request ${number} for a handshake is refused`, async (t) => {
-      const { cluster, flags } = await prepare(t, true);
+  for (const hasKey of [false, true]) {
+    test(`delivers its value in silence ${hasKey ? 'with' : 'without'} a key`, async (t) => {
+      const { cluster, flags } = await prepare(t, hasKey);
       await cluster.start(...flags);
-      const { code, stderr } = await runClient(t, cluster, refuseSends(number), ['x', ...flags]);
-      assert.deepEqual([code, stderr], [0, '']);
+      const { code, stdout, stderr } = await runClient(t, cluster, refuseSend(0), flags);
+      assert.deepEqual([code, stdout, stderr], [0, '', '']);
       await cluster.waitFor('the value', () => cluster.agreesOn('x'));
     });
   }
 
-  test(
-    'reports a closed port although it stalls for longer than it waits',
-    NEEDS_ICMP,
-    async (t) => {
-      const { cluster } = await prepare(t, false);
-      const { code, stderr } = await runClient(t, cluster, stallAfterSend(1, 200), ['x']);
-      assert.equal(code, 1);
-      assert.match(stderr, /^error: no server listens/);
-    },
-  );
-
   longTest('accepts a handshake that has arrived during a stall', async (t) => {
     const { cluster, flags } = await prepare(t, true);
     await cluster.start(...flags);
-    const { code, stderr } = await runClient(t, cluster, stallAfterSend(2, 10_000), [
-      'x',
-      ...flags,
-    ]);
+    const { code, stderr } = await runClient(t, cluster, stallAfterSend(1, 10_000), flags);
     assert.deepEqual([code, stderr], [0, '']);
   });
 });

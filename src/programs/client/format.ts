@@ -84,7 +84,7 @@ function formatChosen(server: Uid, { instanceNumber }: ChosenReply): string {
 function formatCommandResult(server: Uid, reply: AnsweredReply, request?: SessionRequest): string {
   const { answer, instanceNumber, isVersion = false } = reply;
   const command = request?.type === 'request' ? request.value : '';
-  const note = hasFailed(command, answer) ? ' (a failure)' : '';
+  const note = request !== undefined && hasFailed(request, reply) ? ' (a failure)' : '';
   const format = (...parts: string[]) =>
     [quote(answer) + note, ...parts, `answered by ${server}`].join(', ');
   if (!isVersion) return format(`chosen in instance ${instanceNumber}`);
@@ -94,10 +94,11 @@ function formatCommandResult(server: Uid, reply: AnsweredReply, request?: Sessio
 }
 
 /** Returns whether a key-value command has failed; false for one of another state machine. */
-function hasFailed(command: string, answer: string): boolean {
-  const result = parseResult(answer);
+export function hasFailed(request: SessionRequest, reply: Reply): boolean {
+  if (request.type !== 'request' || reply.type !== 'answered') return false;
+  const result = parseResult(reply.answer);
   if (result === null || SUCCESS_CODES.includes(result.code)) return false;
-  return validateCommand(command) === null;
+  return validateCommand(request.value) === null;
 }
 
 /**

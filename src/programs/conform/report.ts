@@ -119,7 +119,7 @@ export function formatNextSteps(
     ownCommand(`server.ts A ${cluster} ${state}`),
     ownCommand(`server.ts B ${cluster} ${state}`),
     `    ${[formatPath(program), ...args.map(shellQuote)].join(' ')} C ${cluster} ${state}`,
-    ownCommand(`client.ts C hello ${cluster}`),
+    ownCommand(`client.ts C hello --no-wait ${cluster}`),
   ].map((line) => printable(line));
 }
 

@@ -2,6 +2,7 @@
  * The demo's cluster: server processes on free local ports, with all their files in one temporary
  * directory. `destroy` kills the processes and removes the directory.
  */
+
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
@@ -15,6 +16,7 @@ import { readClusterFile } from '../../shell/config/cluster-file.ts';
 import { Failure } from '../../shell/runtime/failure.ts';
 import { rewriteCommandsForNpx } from '../../shell/runtime/invocation.ts';
 import type { ServerState } from '../../state.ts';
+import { COMMAND_FAILED_EXIT_CODE } from '../client/tasks.ts';
 import { freePorts, LOOPBACK } from '../common/free-port.ts';
 import { removeTree } from '../common/remove-tree.ts';
 import { spawnProgram } from '../common/server-process.ts';
@@ -92,7 +94,7 @@ export class DemoCluster {
   }
 
   /**
-   * Prints the client's command line and runs it. Throws a `Failure` unless the client exits with 0
+   * Prints the client's command line and runs it. Throws a `Failure` unless the client is answered
    * or dies of SIGINT: Ctrl-C may end the client before the demo has handled its own signal.
    */
   async runClient(uid: Uid, ...args: readonly string[]): Promise<void> {
@@ -104,7 +106,8 @@ export class DemoCluster {
     );
     const client = this.#spawnProgram('client.ts', ...this.#clusterFlags(), uid, ...args);
     await this.#processes.get(client);
-    if (client.exitCode !== 0 && client.signalCode !== 'SIGINT') {
+    const isAnswered = client.exitCode === 0 || client.exitCode === COMMAND_FAILED_EXIT_CODE;
+    if (!isAnswered && client.signalCode !== 'SIGINT') {
       throw new Failure(`the client's request to server ${uid} failed: see its output above`);
     }
   }

@@ -91,7 +91,7 @@ async function writeThroughEach(
 ): Promise<RoundTrips> {
   // Only the events that are traced from now on belong to these writes.
   const eventCounts = new Map(cluster.uids.map((uid) => [uid, cluster.eventsOf(uid).length]));
-  await Promise.all(uids.map((uid) => cluster.runClient(uid, commandFor(uid), '--wait')));
+  await Promise.all(uids.map((uid) => cluster.runClient(uid, commandFor(uid))));
   const events = cluster.uids.map((uid) => cluster.eventsOf(uid).slice(eventCounts.get(uid)));
   return new Map(uids.map((uid) => [uid, countRoundTrips(uid, cluster.uids, events)]));
 }

@@ -42,12 +42,12 @@ export class StoreDemo {
     await Promise.all(this.#cluster.uids.map((uid) => this.#start(uid)));
 
     await printHeading('Keys are set through one server, and read through the others');
-    await this.#cluster.runClient('A', 'set color "dark blue"', '--wait');
+    await this.#cluster.runClient('A', 'set color "dark blue"');
     await this.#cluster.runClient('B', '--read', 'get color');
-    await this.#cluster.runClient('C', 'add visits 1', '--wait');
-    await this.#cluster.runClient('A', 'add visits 1', '--wait');
+    await this.#cluster.runClient('C', 'add visits 1');
+    await this.#cluster.runClient('A', 'add visits 1');
     // A compare-and-swap, which fails because the colour is not red.
-    await this.#cluster.runClient('B', 'swap color red green', '--wait');
+    await this.#cluster.runClient('B', 'swap color red green');
     await this.#cluster.runClient('C', '--read', 'keys');
 
     await printHeading('The same over HTTP: every server serves reads and writes');

@@ -12,7 +12,7 @@ export function hintForNoAnswer(addresses: readonly Address[], hasKey: boolean):
 }
 
 /** Formats where the user wrote an address, as a remark to put after it. */
-export function formatOrigin(address: Address | undefined): string {
+function formatOrigin(address: Address | undefined): string {
   const origin = address?.origin;
   if (origin === undefined) return '';
   return origin === DEFAULT_ORIGIN
