@@ -114,7 +114,8 @@ export class ShellSession {
     assert.equal(findMissingOutput(command.text, expected), null, transcript);
     const mayFail =
       uid === undefined && (LONG_RUNNING_COMMAND.test(line) || / --break /.test(line));
-    if (!mayFail) assert.equal(code !== 0, isRefused, transcript);
+    const hasFailed = isRefused || documented.includes('(a failure)');
+    if (!mayFail) assert.equal(code !== 0, hasFailed, transcript);
   }
 
   /** Replaces the book's addresses and paths in `text` by the local ones of this test. */
