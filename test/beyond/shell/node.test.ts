@@ -278,7 +278,7 @@ test('a node takes no command from the command-line client', async (t) => {
   const node = await start('A', COUNTER, {
     cluster: { A: `127.0.0.1:${cluster.server('A').port}` },
   });
-  await client(cluster, 'A', '1 5');
+  await client(cluster, 'A', '1 5', '--no-wait');
   const { code, stderr } = await client(cluster, 'A', '1 5', '--wait');
   assert.notEqual(code, 0);
   assert.match(stderr, /only from its own program/);
