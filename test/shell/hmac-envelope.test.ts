@@ -1,4 +1,4 @@
-/** Tests datagram authentication (HMAC, handshake, replay protection) and shared key loading. */
+/** Tests sealed datagrams (encryption, handshake, replay protection) and shared key loading. */
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -18,7 +18,7 @@ import {
 } from '../../src/shell/net/envelope.ts';
 import {
   createEnvelope,
-  HmacEnvelope,
+  EncryptedEnvelope,
   MAX_ENVELOPE_BYTES,
   MAX_PENDING_BODIES,
 } from '../../src/shell/net/hmac-envelope.ts';
@@ -78,7 +78,28 @@ function deliver(from: Envelope, to: Envelope, fromName: string, toName: string)
   return to.open(resent, (name) => name === fromName);
 }
 
-suite('An authenticated datagram', () => {
+suite('A sealed datagram', () => {
+  test('does not show its body, before, during or after the handshake', () => {
+    const a = createEnvelope(KEY, 'A');
+    const b = createEnvelope(KEY, 'B');
+    const first = a.seal('B', BODY);
+    const resent = answerOf(a.open(answerOf(b.open(first, allowAnySender)), allowAnySender));
+    assert.equal(bodyOf(b.open(resent, allowAnySender)), BODY.toString());
+    for (const bytes of [first, resent, b.seal('A', BODY)]) {
+      assert.equal(Buffer.from(bytes).includes('hello'), false);
+    }
+  });
+
+  test('never has the key stream of another, whoever sends it, and after a restart', () => {
+    // The ciphertext of zeros is the key stream. The slice is well inside the body.
+    const zeros = Buffer.alloc(1_000);
+    const streams = ['A', 'A', 'B'].flatMap((name) => {
+      const envelope = createEnvelope(KEY, name);
+      return ['C', 'C', 'D'].map((to) => Buffer.from(envelope.seal(to, zeros)).subarray(500, 532));
+    });
+    assert.equal(new Set(streams.map((stream) => stream.toString('hex'))).size, streams.length);
+  });
+
   test('needs a one-round-trip handshake only the first time that a peer is contacted', () => {
     const { a, b } = afterHandshake();
     assert.deepEqual(a.open(b.seal('A', BODY), allowAnySender), { from: 'B', body: BODY });
@@ -205,7 +226,7 @@ suite('An authenticated datagram', () => {
   });
 
   test('triggers a new handshake if the server has evicted the session of its client', () => {
-    const server = new HmacEnvelope(KEY, 'A', 3);
+    const server = new EncryptedEnvelope(KEY, 'A', 3);
     const clients = [...'123456'].map((digit) => {
       const name = digit.repeat(16);
       return { name, envelope: createEnvelope(KEY, name) };

@@ -1,5 +1,5 @@
 /**
- * The interface for authenticating datagrams. `hmac-envelope.ts` implements it with an HMAC;
+ * The interface for encrypting and authenticating datagrams. `hmac-envelope.ts` implements it;
  * `NO_AUTHENTICATION` is used when there is no shared key.
  */
 import { createSecretKey, type KeyObject } from 'node:crypto';
@@ -26,7 +26,7 @@ export type OpenedDatagram =
   /** Rejected, with a short reason. */
   | { readonly rejected: string };
 
-/** Passes datagrams through unchanged, without authentication. */
+/** Passes datagrams through unchanged, without encryption or authentication. */
 export const NO_AUTHENTICATION: Envelope = {
   seal: (_to, body) => body,
   open: (body) => ({ from: null, body }),

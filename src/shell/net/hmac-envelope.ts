@@ -1,17 +1,20 @@
 /**
- * Message authentication and replay protection for servers and clients that share a key. Nothing is
- * encrypted.
+ * Encryption, authentication and replay protection for servers and clients that share a key.
  *
- * Without a key, a server trusts every datagram from a peer's address, and addresses can be forged.
- * With a key, every datagram carries a *seal*: an HMAC-SHA256 over its sender, its receiver, a
- * counter and the body. A datagram with a wrong seal is dropped.
+ * Without a key, anyone on the network can read a datagram, and forge a peer's address. With a key,
+ * every datagram is *sealed* with AES-256-GCM: its body is encrypted, and a tag authenticates the
+ * body and the header. A datagram with a wrong tag is dropped.
  *
- * **Replay protection.** An eavesdropper can record a sealed datagram and send it again later. So
- * each side draws a random nonce at startup, called its *session*, and numbers the datagrams that
- * it sends. A datagram names the sessions of both ends. If it does not name the receiver's current
- * session, it may be a replay. The receiver then drops it and sends a *handshake* datagram, which
- * names the current session and the counter of the dropped datagram. If the dropped datagram named
- * no receiver session at all, its sender seals the body again and resends it. So the first contact
+ * **Keys and nonces.** GCM is broken if a key is used twice with one nonce. So each side draws 128
+ * random bits at startup, called its *session*, and seals with a *session key*, which it derives
+ * from them and the shared key. The nonce is a counter of the datagrams that it has sent. The
+ * header has both the session and the counter, so any holder of the shared key can decrypt.
+ *
+ * **Replay protection.** An eavesdropper can record a sealed datagram and send it again later. So a
+ * datagram names the sessions of both ends. If it does not name the receiver's current session, it
+ * may be a replay. The receiver then drops it and sends a *handshake* datagram, which names the
+ * current session and the counter of the dropped datagram. If the dropped datagram named no
+ * receiver session at all, its sender seals the body again and resends it. So the first contact
  * costs an extra round trip, but needs no clock and no disk.
  *
  * Each datagram is delivered at most once, even if one end restarts. Datagrams in flight when their
@@ -21,22 +24,34 @@
  * there are too many senders, the receiver starts a new session, discards all windows, and repeats
  * the handshakes.
  *
- * **What it protects.** Without the key, an attacker cannot forge, modify or replay a message,
- * reflect it to its sender, or redirect it to another server.
+ * **What it protects.** Without the key, an attacker cannot read, forge, modify or replay a
+ * message, reflect it to its sender, or redirect it to another server.
  *
- * **What it does not protect.** An eavesdropper can read everything, values included. The network
- * can drop and delay datagrams. Any holder of the key can impersonate any other. A flood costs the
- * receiver one HMAC check per datagram. State files and traces are not protected.
+ * **What it does not protect.** An eavesdropper sees who sends how many bytes to whom, and when.
+ * The network can drop and delay datagrams. Any holder of the key can impersonate any other, and
+ * can decrypt traffic that was recorded earlier: there is no forward secrecy. A process that is
+ * resumed twice from one memory snapshot repeats its nonces. A flood costs the receiver one key
+ * derivation and one decryption per datagram.
  */
-import { createHmac, type KeyObject, randomBytes, timingSafeEqual } from 'node:crypto';
+import {
+  createCipheriv,
+  createDecipheriv,
+  createSecretKey,
+  hkdfSync,
+  type KeyObject,
+  randomBytes,
+} from 'node:crypto';
 import { type Envelope, NO_AUTHENTICATION, type OpenedDatagram } from './envelope.ts';
 
 /**
- * Returns an envelope that authenticates with `key`, or `NO_AUTHENTICATION` if `key` is null. A
- * server passes its uid as `name`. A client omits it, and gets a unique random name.
+ * Returns an envelope that seals with `key`, or `NO_AUTHENTICATION` if `key` is null. A server
+ * passes its uid as `name`. A client omits it, and gets a unique random name.
  */
-export function createEnvelope(key: KeyObject | null, name = randomHex()): Envelope {
-  return key === null ? NO_AUTHENTICATION : new HmacEnvelope(key, name);
+export function createEnvelope(
+  key: KeyObject | null,
+  name = randomHex(CLIENT_NAME_BYTES),
+): Envelope {
+  return key === null ? NO_AUTHENTICATION : new EncryptedEnvelope(key, name);
 }
 
 /** Whether a datagram comes from a sender that has a key. Does not verify it. */
@@ -44,21 +59,27 @@ export function isSealed(datagram: Uint8Array): boolean {
   return MAGIC.equals(datagram.subarray(0, MAGIC.length));
 }
 
-// The layout of a datagram: magic, kind, sender's session, receiver's session, counter, length of
-// the names, names of sender and receiver, body, seal.
-const MAGIC = Buffer.from('PXS1');
+// The layout of a datagram: a header in clear, the encrypted body, and the tag. The header has the
+// magic, kind, sender's session, receiver's session, counter, length of the names, and the names of
+// sender and receiver.
+const MAGIC = Buffer.from('PXS2');
 const KIND_OFFSET = 4;
 const SENDER_SESSION_OFFSET = 5;
-const RECEIVER_SESSION_OFFSET = 13;
-const COUNTER_OFFSET = 21;
-const NAMES_LENGTH_OFFSET = 27;
-const NAMES_OFFSET = 28;
-const SESSION_BYTES = 8;
+const RECEIVER_SESSION_OFFSET = 21;
+const COUNTER_OFFSET = 37;
+const NAMES_LENGTH_OFFSET = 43;
+const NAMES_OFFSET = 44;
+const SESSION_BYTES = 16;
 const COUNTER_BYTES = 6;
-const HMAC_BYTES = 32;
+const TAG_BYTES = 16;
 const MAX_NAMES_LENGTH = 40;
+const CLIENT_NAME_BYTES = 8;
 /** A datagram is at most this many bytes longer than its body. */
-export const MAX_ENVELOPE_BYTES = NAMES_OFFSET + MAX_NAMES_LENGTH + HMAC_BYTES;
+export const MAX_ENVELOPE_BYTES = NAMES_OFFSET + MAX_NAMES_LENGTH + TAG_BYTES;
+
+const CIPHER = 'aes-256-gcm';
+const SESSION_KEY_BYTES = 32;
+const NONCE_BYTES = 12;
 
 const DATA = 0;
 const HANDSHAKE = 1;
@@ -79,28 +100,42 @@ interface Header {
   readonly bodyOffset: number;
 }
 
+interface Session {
+  /** The random bits, in hexadecimal. */
+  readonly id: string;
+  readonly key: KeyObject;
+}
+
+/** What a receiver remembers of one session of a sender. */
+interface Sender {
+  readonly key: KeyObject;
+  readonly window: ReplayWindow;
+}
+
 interface PendingBody {
   readonly to: string;
   readonly counter: number;
   readonly body: Uint8Array;
 }
 
-export class HmacEnvelope implements Envelope {
+export class EncryptedEnvelope implements Envelope {
   readonly #key: KeyObject;
   readonly #name: string;
   readonly #maxSenders: number;
-  #session = randomHex();
+  #session: Session;
+  /** The nonce of the latest datagram. It never wraps: `writeUIntBE` would throw. */
   #counter = 0;
   #pendingBodies: PendingBody[] = [];
   /** For each sender: its session in the last datagram that we accepted in our current session. */
   readonly #sessions = new Map<string, string>();
-  /** The replay window for each pair of sender and sender session. */
-  readonly #replayWindows = new Map<string, ReplayWindow>();
+  /** The senders that have entered our current session, by their own session. */
+  readonly #senders = new Map<string, Sender>();
 
   constructor(key: KeyObject, name: string, maxSenders = MAX_REMEMBERED_SENDERS) {
     this.#key = key;
     this.#name = name;
     this.#maxSenders = maxSenders;
+    this.#session = createSession(key);
   }
 
   seal(to: string, body: Uint8Array): Uint8Array {
@@ -112,22 +147,29 @@ export class HmacEnvelope implements Envelope {
 
   open(datagram: Uint8Array, isAllowedSender: (name: string) => boolean): OpenedDatagram {
     const bytes = Buffer.from(datagram.buffer, datagram.byteOffset, datagram.byteLength);
-    const header = this.#readHeader(bytes);
+    const header = readHeader(bytes);
     if (header === null) return { rejected: WRONG_KEY_REASON };
+    const { from, senderSession } = header;
+    const sender = this.#senders.get(senderSession) ?? {
+      key: deriveSessionKey(this.#key, senderSession),
+      window: new ReplayWindow(),
+    };
+    const body = decrypt(sender.key, header, bytes);
+    if (body === null) return { rejected: WRONG_KEY_REASON };
 
-    const { from } = header;
+    // The header is authentic. Nothing is remembered or answered before this point.
     if (header.to !== this.#name) return { rejected: 'it is sealed for another receiver' };
     if (!isAllowedSender(from))
       return { rejected: 'its authenticated sender does not match its source address' };
     // A datagram for another session is not delivered, but answered with a handshake.
-    if (header.receiverSession !== this.#session)
+    if (header.receiverSession !== this.#session.id)
       return { answers: [this.#buildHandshake(header)] };
 
-    if (!this.#windowOf(header).add(header.counter))
+    if (!sender.window.add(header.counter))
       return { rejected: 'duplicate, or older than the replay window' };
 
-    this.#sessions.set(from, header.senderSession);
-    const body = bytes.subarray(header.bodyOffset, -HMAC_BYTES);
+    this.#senders.set(senderSession, sender);
+    this.#sessions.set(from, senderSession);
     if (header.kind === DATA) return { from, body };
     if (body.length !== COUNTER_BYTES) {
       return { rejected: `its handshake body has ${body.length} bytes, not ${COUNTER_BYTES}` };
@@ -137,7 +179,7 @@ export class HmacEnvelope implements Envelope {
 
   /** Builds the handshake datagram, which names our session and the dropped datagram's counter. */
   #buildHandshake({ from, senderSession, counter }: Header): Uint8Array {
-    if (this.#replayWindows.size >= this.#maxSenders) this.#beginSession();
+    if (this.#senders.size >= this.#maxSenders) this.#beginSession();
     const body = Buffer.alloc(COUNTER_BYTES);
     body.writeUIntBE(counter, 0, COUNTER_BYTES);
     return this.#encode(HANDSHAKE, from, senderSession, body);
@@ -167,17 +209,9 @@ export class HmacEnvelope implements Envelope {
    * session, so checking the limit during handshakes is enough to bound memory.
    */
   #beginSession(): void {
-    this.#session = randomHex();
-    this.#replayWindows.clear();
+    this.#session = createSession(this.#key);
+    this.#senders.clear();
     this.#sessions.clear();
-  }
-
-  /** Returns the replay window for the sender's session, creating it if necessary. */
-  #windowOf({ from, senderSession }: Header): ReplayWindow {
-    const name = `${from} ${senderSession}`;
-    const window = this.#replayWindows.get(name) ?? new ReplayWindow();
-    this.#replayWindows.set(name, window);
-    return window;
   }
 
   #encode(kind: number, to: string, receiverSession: string, body: Uint8Array): Uint8Array {
@@ -188,45 +222,67 @@ export class HmacEnvelope implements Envelope {
       );
     }
     this.#counter += 1;
-    const hmacOffset = NAMES_OFFSET + names.length + body.length;
-    const bytes = Buffer.alloc(hmacOffset + HMAC_BYTES);
-    bytes.set(MAGIC);
-    bytes.writeUInt8(kind, KIND_OFFSET);
-    bytes.write(this.#session, SENDER_SESSION_OFFSET, 'hex');
-    bytes.write(receiverSession, RECEIVER_SESSION_OFFSET, 'hex');
-    bytes.writeUIntBE(this.#counter, COUNTER_OFFSET, COUNTER_BYTES);
-    bytes.writeUInt8(names.length, NAMES_LENGTH_OFFSET);
-    bytes.write(names, NAMES_OFFSET, 'latin1');
-    bytes.set(body, NAMES_OFFSET + names.length);
-    bytes.set(this.#computeHmac(bytes.subarray(0, hmacOffset)), hmacOffset);
-    return bytes;
+    const header = Buffer.alloc(NAMES_OFFSET + names.length);
+    header.set(MAGIC);
+    header.writeUInt8(kind, KIND_OFFSET);
+    header.write(this.#session.id, SENDER_SESSION_OFFSET, 'hex');
+    header.write(receiverSession, RECEIVER_SESSION_OFFSET, 'hex');
+    header.writeUIntBE(this.#counter, COUNTER_OFFSET, COUNTER_BYTES);
+    header.writeUInt8(names.length, NAMES_LENGTH_OFFSET);
+    header.write(names, NAMES_OFFSET, 'latin1');
+    const cipher = createCipheriv(CIPHER, this.#session.key, nonceOf(this.#counter));
+    cipher.setAAD(header);
+    return Buffer.concat([header, cipher.update(body), cipher.final(), cipher.getAuthTag()]);
   }
+}
 
-  /** Verifies the HMAC, and only then parses the header. Returns null if the HMAC is wrong. */
-  #readHeader(bytes: Buffer): Header | null {
-    const hmacOffset = bytes.length - HMAC_BYTES;
-    if (hmacOffset < NAMES_OFFSET || !bytes.subarray(0, MAGIC.length).equals(MAGIC)) return null;
-    if (
-      !timingSafeEqual(this.#computeHmac(bytes.subarray(0, hmacOffset)), bytes.subarray(hmacOffset))
-    ) {
-      return null;
-    }
-    const bodyOffset = NAMES_OFFSET + bytes.readUInt8(NAMES_LENGTH_OFFSET);
-    const [from = '', to = ''] = bytes.toString('latin1', NAMES_OFFSET, bodyOffset).split(' ');
-    return {
-      kind: bytes.readUInt8(KIND_OFFSET),
-      from,
-      to,
-      senderSession: readSession(bytes, SENDER_SESSION_OFFSET),
-      receiverSession: readSession(bytes, RECEIVER_SESSION_OFFSET),
-      counter: bytes.readUIntBE(COUNTER_OFFSET, COUNTER_BYTES),
-      bodyOffset,
-    };
-  }
+/** Parses a header, which only `decrypt` authenticates. Returns null if there is none. */
+function readHeader(bytes: Buffer): Header | null {
+  if (bytes.length < NAMES_OFFSET || !isSealed(bytes)) return null;
+  const bodyOffset = NAMES_OFFSET + bytes.readUInt8(NAMES_LENGTH_OFFSET);
+  if (bytes.length < bodyOffset + TAG_BYTES) return null;
+  const [from = '', to = ''] = bytes.toString('latin1', NAMES_OFFSET, bodyOffset).split(' ');
+  return {
+    kind: bytes.readUInt8(KIND_OFFSET),
+    from,
+    to,
+    senderSession: readSession(bytes, SENDER_SESSION_OFFSET),
+    receiverSession: readSession(bytes, RECEIVER_SESSION_OFFSET),
+    counter: bytes.readUIntBE(COUNTER_OFFSET, COUNTER_BYTES),
+    bodyOffset,
+  };
+}
 
-  #computeHmac(bytes: Uint8Array): Buffer {
-    return createHmac('sha256', this.#key).update(bytes).digest();
+/** Decrypts the body of a datagram. Returns null if the tag does not match its header and body. */
+function decrypt(key: KeyObject, { counter, bodyOffset }: Header, bytes: Buffer): Buffer | null {
+  const decipher = createDecipheriv(CIPHER, key, nonceOf(counter));
+  decipher.setAAD(bytes.subarray(0, bodyOffset));
+  decipher.setAuthTag(bytes.subarray(-TAG_BYTES));
+  const body = decipher.update(bytes.subarray(bodyOffset, -TAG_BYTES));
+  try {
+    decipher.final(); // checks the tag
+    return body;
+  } catch {
+    return null;
   }
+}
+
+function createSession(sharedKey: KeyObject): Session {
+  const id = randomHex(SESSION_BYTES);
+  return { id, key: deriveSessionKey(sharedKey, id) };
+}
+
+/** Derives a key with HKDF-SHA256. The session's bytes are the salt, and the magic is the info. */
+function deriveSessionKey(sharedKey: KeyObject, session: string): KeyObject {
+  const salt = Buffer.from(session, 'hex');
+  const bytes = hkdfSync('sha256', sharedKey, salt, MAGIC, SESSION_KEY_BYTES);
+  return createSecretKey(new Uint8Array(bytes));
+}
+
+function nonceOf(counter: number): Buffer {
+  const nonce = Buffer.alloc(NONCE_BYTES);
+  nonce.writeUIntBE(counter, NONCE_BYTES - COUNTER_BYTES, COUNTER_BYTES);
+  return nonce;
 }
 
 const WINDOW_SIZE = 256;
@@ -260,6 +316,6 @@ function readSession(bytes: Buffer, offset: number): string {
   return bytes.toString('hex', offset, offset + SESSION_BYTES);
 }
 
-function randomHex(): string {
-  return randomBytes(SESSION_BYTES).toString('hex');
+function randomHex(byteCount: number): string {
+  return randomBytes(byteCount).toString('hex');
 }

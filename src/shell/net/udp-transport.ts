@@ -1,6 +1,6 @@
 /**
  * The UDP transport of servers and clients. It resolves the servers' addresses,
- * keeps one socket for each IP family in use, authenticates datagrams with an `Envelope`, fragments
+ * keeps one socket for each IP family in use, seals datagrams with an `Envelope`, fragments
  * long messages, and identifies the sender of each received datagram.
  *
  * Code that runs for each message between servers avoids `const name = () => …`. Under `tsx`, that
@@ -147,8 +147,8 @@ export class UdpTransport {
   }
 
   /**
-   * Seals one datagram and sends it. If the cluster has a key, sealing adds a counter and an
-   * authentication code. It happens right before sending, because replay protection accepts each
+   * Seals one datagram and sends it. If the cluster has a key, sealing encrypts it, and adds a
+   * counter and a tag. It happens right before sending, because replay protection accepts each
    * counter only once, and only while it is recent.
    */
   #sealAndSend(to: Uid, body: Uint8Array, onError: OnSendError = () => {}): void {
