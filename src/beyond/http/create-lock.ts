@@ -2,7 +2,7 @@
 import { performance } from 'node:perf_hooks';
 import type { PoolResult } from '../shell/client/session-pool.ts';
 import { formatLosingCommand } from '../store/create-only.ts';
-import { NOT_HELD, parseLockHolder, parseLockToken } from '../store/locks.ts';
+import { NOT_HELD, parseLockHolder } from '../store/locks.ts';
 import type { RequestContext } from './context.ts';
 import { HttpError } from './http-error.ts';
 import {
@@ -13,25 +13,31 @@ import {
   toAppliedCommand,
 } from './store-requests.ts';
 
-/** Submits a `lock` command, but throws 412 instead if this owner holds the lock already. */
+/**
+ * Submits a `lock` command, but throws 412 instead if this owner holds the lock already. Throws 501
+ * in leaderless mode, where a proposer cannot know which commands will precede its own.
+ */
 export async function createLock(
   context: RequestContext,
   owner: string,
   ms: string,
 ): Promise<AppliedCommand> {
+  if (context.replica.hasOneOrder === false) {
+    throw new HttpError(
+      501,
+      'If-None-Match on a lock is not supported with --leaderless: ' +
+        'omit it, and give each client an owner name of its own',
+    );
+  }
   const winning = `lock ${context.key} ${owner} ${ms}`;
   const losing = formatLosingCommand(context.key, ms);
   const result = await sendWinningOrLosing(context, owner, winning, losing);
   const applied = await toAppliedCommand(context, result, [winning, losing]);
-  const { answer, instanceNumber, requestId } = applied;
+  const { answer, requestId } = applied;
   // The lock was released between the read and the losing command.
   if (answer === NOT_HELD) throw alreadyHeldError(owner, undefined, requestId);
   const holder = parseLockHolder(answer);
   if (holder?.owner === owner) throw alreadyHeldError(owner, holder.token, requestId);
-  // A token is the number of the instance in which the lock was acquired. So a lower one shows a
-  // renewal. Only a leaderless proposer lets that happen.
-  const token = parseLockToken(answer);
-  if (token !== null && token < instanceNumber) throw alreadyHeldError(owner, token, requestId);
   return applied;
 }
 

@@ -557,8 +557,38 @@ test('a leaderless store serves keys and locks, but not /watch or /log', async (
     ['GET /watch', 501],
     ['GET /log', 501],
     ['PUT /kv/a 2', /"instance":null,"version":"3"/], // no instance numbers here
-    [acquireLock('bob'), { 'if-none-match': '*' }, 201],
-    [acquireLock('bob'), { 'if-none-match': '*' }, 412],
+    [acquireLock('bob'), 201],
+  );
+});
+
+test('a leaderless store refuses If-None-Match on a lock, and leaves the lock free', async (t) => {
+  const replicaClass = LeaderlessReplica as unknown as typeof WatchedStore;
+  const server = await startHttpFixture(t, { replicaClass });
+  await server.assertExchanges(
+    [acquireLock('bob'), { 'if-none-match': '*' }, /^501 .*an owner name of its own/],
+    ['GET /locks/job', 404],
+    ['PUT /kv/a 1', { 'if-none-match': '*' }, 201],
+    ['PUT /kv/a 2', { 'if-none-match': '*' }, 412],
+  );
+});
+
+test('a byte order mark is skipped before JSON, and kept in a value', async (t) => {
+  const server = await startHttpFixture(t);
+  await server.assertExchanges(
+    ['POST /kv \ufeff[{"key": "a", "value": "\ufeff1"}]\r\n', 200],
+    ['GET /kv/a', '200 "1" \ufeff1'],
+  );
+});
+
+test('a body that is chunked and empty counts as no body', async (t) => {
+  const server = await startHttpFixture(t);
+  const chunked = { 'transfer-encoding': 'chunked' };
+  await server.assertExchanges(
+    ['PUT /kv/a', chunked, 201],
+    ['GET /kv/a', chunked, '200 "1"'],
+    ['DELETE /kv/a x', chunked, 400],
+    ['DELETE /kv/a', chunked, 200],
+    [acquireLock('bob'), chunked, 201],
   );
 });
 
