@@ -23,7 +23,7 @@ export interface HttpLimits {
   readonly keepAliveMs: number;
   /** How long to wait for the cluster before responding with 503. */
   readonly patienceMs: number;
-  /** The interval between heartbeats on a watch stream. */
+  /** The interval between heartbeats on a watch stream, and between checks for a quorum. */
   readonly heartbeatMs: number;
 }
 

@@ -3,16 +3,27 @@ import type { ServerResponse } from 'node:http';
 import { finished } from 'node:stream';
 import type { HttpResponse } from './context.ts';
 import { DeadConnectionDetector, type TcpTableReader } from './dead-connections.ts';
+import type { HttpLimits } from './limits.ts';
 
 /** The number of checks for dead watcher connections per `idleMs`. */
 const CHECKS_PER_IDLE_TIMEOUT = 12;
+
+/** The last line of a stream that ends for lack of a quorum. The colon makes it a comment. */
+const NO_QUORUM_COMMENT =
+  ': this server reaches no quorum, and may miss changes: try another one\n\n';
 
 export class Watchers {
   readonly #responses = new Set<ServerResponse>();
   readonly #deadConnections: DeadConnectionDetector;
   readonly #deadConnectionTimer: NodeJS.Timeout;
+  readonly #quorumTimer: NodeJS.Timeout;
 
-  constructor(idleMs: number, tcpTable: TcpTableReader | undefined) {
+  constructor(
+    { idleMs, heartbeatMs }: HttpLimits,
+    reachesQuorum: () => Promise<boolean>,
+    tcpTable: TcpTableReader | undefined,
+  ) {
+    this.#quorumTimer = setInterval(() => this.#endIfCutOff(reachesQuorum), heartbeatMs).unref();
     this.#deadConnections = new DeadConnectionDetector(tcpTable);
     const intervalMs = idleMs / CHECKS_PER_IDLE_TIMEOUT;
     this.#deadConnectionTimer = setInterval(
@@ -40,9 +51,21 @@ export class Watchers {
     for (const response of this.#responses) response.end();
   }
 
-  /** Stops looking for dead connections. */
+  /** Stops the periodic checks. */
   close(): void {
     clearInterval(this.#deadConnectionTimer);
+    clearInterval(this.#quorumTimer);
+  }
+
+  /**
+   * Ends the streams of a server that is cut off from its peers. Its heartbeats would go on, and
+   * its watchers would believe that nothing changes.
+   */
+  async #endIfCutOff(reachesQuorum: () => Promise<boolean>): Promise<void> {
+    if (this.count === 0 || (await reachesQuorum())) return;
+    for (const response of this.#responses) {
+      if (!response.writableEnded) response.end(NO_QUORUM_COMMENT);
+    }
   }
 
   /**

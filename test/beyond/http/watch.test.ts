@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import type { IncomingMessage } from 'node:http';
-import type { Socket } from 'node:net';
+import { createServer, type IncomingMessage } from 'node:http';
+import type { AddressInfo, Socket } from 'node:net';
 import { endianness } from 'node:os';
 import { suite, test } from 'node:test';
 import { DeadConnectionDetector } from '../../../src/beyond/http/dead-connections.ts';
@@ -15,6 +15,7 @@ import { Watch } from '../../../src/beyond/store/watch.ts';
 import type { Link } from '../../../src/chain.ts';
 import { ClientAnswers } from '../../../src/client/answers.ts';
 import type { ClientMessage } from '../../../src/messages.ts';
+import { LOOPBACK } from '../../../src/programs/common/free-port.ts';
 import { BackoffResolution } from '../../../src/resolution-strategy.ts';
 import { Rejoin } from '../../../src/trouble/rejoin-strategy.ts';
 import { UpdateQueue } from '../../../src/update-queue.ts';
@@ -284,6 +285,31 @@ suite('a watcher', () => {
     assert.deepEqual(values, ['1', '2']);
   });
 
+  for (const { where, opening } of [
+    { where: 'before its response', opening: null },
+    { where: 'in its stream', opening: 'id: 1\nevent: progress\ndata: {"instance":1}\n\n' },
+  ]) {
+    test(`built on examples/watch.ts leaves a server that freezes ${where}`, async (t) => {
+      const frozen = createServer((_request, response) => opening && response.write(opening));
+      await once(frozen.listen(0, LOOPBACK), 'listening');
+      t.after(() => frozen.close().closeAllConnections());
+      const healthy = await startHttpFixture(t);
+      await healthy.set(['a', '1'], ['a', '2']);
+      const { port } = frozen.address() as AddressInfo;
+      const urls = [`http://${LOOPBACK}:${port}`, healthy.server.url.slice(0, -1)];
+      const hear = (event: string) => assert.doesNotMatch(event, /^event: set$/m);
+      await assert.rejects(watchByFetch(urls, '', '1', hear, 500), { actual: /"value":"2"/ });
+    });
+  }
+
+  test('sees its stream end, with the reason, if its server reaches no quorum', async (t) => {
+    const limits = { heartbeatMs: 50, patienceMs: 50 };
+    const server = await startHttpFixture(t, { uids: ['A', 'B', 'C'], limits });
+    const { status, text } = await server.request('GET', '/watch');
+    assert.equal(status, 200);
+    assert.match(text, /\n: this server reaches no quorum.*\n\n$/);
+  });
+
   test('is disconnected if nothing is sent for the idle timeout', async (t) => {
     const server = await startHttpFixture(t, { limits: { idleMs: 2_000, heartbeatMs: 2 ** 30 } });
     const watcher = await watch(server, '/watch');
@@ -381,6 +407,11 @@ suite('a watcher', () => {
     const watcher = await watch(server, '/watch');
     await watch(server, '/watch');
     assert.equal((await server.request('GET', '/watch')).status, 503);
+    const { text } = await server.request('GET', '/metrics');
+    assert.deepEqual(text.match(/(?<=route="\/watch",).*/g), [
+      'status="200"} 2',
+      'status="503"} 1',
+    ]);
     watcher.response.destroy();
     await watcher.ended;
     await server.waitForMetrics(/^paxos_http_watchers 1$/m);
