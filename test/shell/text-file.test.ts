@@ -55,7 +55,8 @@ suite('A text file', () => {
 
       const token = '0123456789abcdef';
       writeFileSync(`${file}-token`, save(`${token}\n`), { mode: 0o600 });
-      assert.equal(parseHttpOptions('8001', `${file}-token`, true)?.token, token);
+      const flags = { http: '8001', httpTokenFile: `${file}-token` };
+      assert.equal(parseHttpOptions(flags, true, { key: null, trustsNetwork: true })?.token, token);
     });
   }
 

@@ -18,7 +18,7 @@ import type { ServedReplica } from '../../src/beyond/http/context.ts';
 import type { TcpTableReader } from '../../src/beyond/http/dead-connections.ts';
 import { DEFAULT_HTTP_LIMITS, type HttpLimits } from '../../src/beyond/http/limits.ts';
 import { ROUTES } from '../../src/beyond/http/routes.ts';
-import { HttpServer } from '../../src/beyond/http/server.ts';
+import { HttpServer, type TlsCredentials } from '../../src/beyond/http/server.ts';
 import { StoreReplica } from '../../src/beyond/store/replicas.ts';
 import { Watch } from '../../src/beyond/store/watch.ts';
 import type { TraceEvent } from '../../src/beyond/trace/events.ts';
@@ -57,6 +57,8 @@ export interface HttpFixtureOptions {
   readonly countDatagrams?: () => number;
   readonly uids?: readonly Uid[];
   readonly token?: string | null;
+  /** If set, the server speaks HTTPS, which the fixture's own requests do not. */
+  readonly tls?: TlsCredentials | null;
   readonly origins?: readonly string[];
   readonly limits?: Partial<HttpLimits>;
   readonly replicaClass?: StoreClass;
@@ -241,7 +243,7 @@ export async function startHttpFixture(
 ): Promise<HttpFixture> {
   // Tests check for dead connections many times a second, too often to read the real TCP table.
   const { replicaClass = WatchedStore, isClosed = false, table = () => '', ...others } = rest;
-  const { countDatagrams = () => 0, ...memory } = others;
+  const { countDatagrams = () => 0, tls = null, ...memory } = others;
   const ports = await Promise.all(uids.map(() => freePort()));
   const cluster = new Map(
     uids.map((uid, index) => [uid, { host: LOOPBACK, port: ports[index] ?? 0 }]),
@@ -260,7 +262,7 @@ export async function startHttpFixture(
     countDatagrams,
   };
   const address = { host: LOOPBACK, port: 0 };
-  const settings = { address, token, origins };
+  const settings = { address, token, tls, origins };
   const server = await HttpServer.open(
     settings,
     serverContext,

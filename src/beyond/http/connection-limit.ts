@@ -7,6 +7,7 @@
  */
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
+import { createSecureContext, type SecureContextOptions, TLSSocket } from 'node:tls';
 import { countFreeDescriptors } from './file-descriptors.ts';
 import { HttpError } from './http-error.ts';
 
@@ -22,6 +23,8 @@ export interface ConnectionLimitOptions {
   readonly maxConnections: number;
   /** How many descriptors stay free for the files and sockets that the process opens later. */
   readonly reservedDescriptors: number;
+  /** The credentials of an HTTPS server. A refusal needs a TLS handshake too. */
+  readonly tls?: SecureContextOptions | null;
   readonly onRefused?: (socket: Socket, reason: string) => void;
 }
 
@@ -42,11 +45,16 @@ export class ConnectionLimit {
     // Clients get at least a quarter of the free descriptors, even if that cuts into the reserve.
     this.max = Math.min(options.maxConnections, Math.max(free - overhead, Math.ceil(free / 4)));
 
+    const secureContext = options.tls && createSecureContext(options.tls);
     // Node's own listener attaches the HTTP parser. A refused connection must not get one.
     const listeners = server.listeners('connection');
     server.removeAllListeners('connection');
     server.on('connection', (socket: Socket) => {
-      if (this.#accepted.size >= this.max) return this.#refuse(socket);
+      if (this.#accepted.size >= this.max) {
+        return this.#refuse(
+          secureContext ? new TLSSocket(socket, { isServer: true, secureContext }) : socket,
+        );
+      }
       this.#accepted.add(socket);
       socket.once('close', () => this.#accepted.delete(socket));
       for (const listener of listeners) listener.call(server, socket);

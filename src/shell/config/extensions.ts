@@ -40,6 +40,8 @@ export const EXTENSION_FLAGS: readonly FlagHelp[] = [
   ['--journal', ''],
   ['--http <ADDRESS>', ''],
   ['--http-token-file <FILE>', ''],
+  ['--http-cert-file <FILE>', ''],
+  ['--http-key-file <FILE>', ''],
   ['--http-allow-origin <ORIGIN>', ''],
 ];
 

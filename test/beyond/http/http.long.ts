@@ -127,7 +127,8 @@ test('--http fails if its port is in use, and requires the bearer token on 0.0.0
   const file = join(cluster.directory, 'token');
   writeFileSync(file, `${token}\n`, { mode: 0o600 });
   const freePort = await freeTcpPort();
-  await cluster.server('A').start('--http', `0.0.0.0:${freePort}`, '--http-token-file', file);
+  const httpFlags = ['--http', `0.0.0.0:${freePort}`, '--http-token-file', file];
+  await cluster.server('A').start(...httpFlags, '--trust-network');
   const getHealth = (headers: Record<string, string>) =>
     fetch(`http://${LOOPBACK}:${freePort}/health`, { headers });
   assert.equal((await getHealth({})).status, 401);

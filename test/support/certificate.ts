@@ -1,0 +1,20 @@
+/** Test support: a self-signed certificate for 127.0.0.1 until 2200. Its key is no secret. */
+
+export const TEST_TLS = {
+  cert: `-----BEGIN CERTIFICATE-----
+MIIBITCByKADAgECAgEBMAoGCCqGSM49BAMCMA8xDTALBgNVBAMMBHRlc3QwIBcN
+MDAwMTAxMDAwMDAwWhgPMjIwMDAxMDEwMDAwMDBaMA8xDTALBgNVBAMMBHRlc3Qw
+WTATBgcqhkjOPQIBBggqhkjOPQMBBwNCAARILtkaC65fSJA7hRq7b/t7R/Z/g4lm
+HI49Lekngsm+XrCEj6Dfu2dtAs9axuzK/qtKQZHwfknkgE9VPDYsl4bdoxMwETAP
+BgNVHREECDAGhwR/AAABMAoGCCqGSM49BAMCA0gAMEUCIETQaCIxqQx+gHSjVGb+
+nA/KuubSZW/nX68k2IIly3V3AiEA21V6sZcylo7C6oxBpJqMLuvmeDea8T4w5+vJ
+mTm5jqU=
+-----END CERTIFICATE-----
+`,
+  key: `-----BEGIN PRIVATE KEY-----
+MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgcl4rbW3+Mz9qQ1R2
+trOPPHnenA/hbiTuit+8OlvTrDahRANCAARILtkaC65fSJA7hRq7b/t7R/Z/g4lm
+HI49Lekngsm+XrCEj6Dfu2dtAs9axuzK/qtKQZHwfknkgE9VPDYsl4bd
+-----END PRIVATE KEY-----
+`,
+};
