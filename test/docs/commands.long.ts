@@ -18,6 +18,7 @@ import {
 } from '../support/book.ts';
 import { ShellSession, WITH_LONG_TIMEOUT, WITHOUT_TSX } from '../support/shell-session.ts';
 
+const CONTAINER_FLAGS = '--cluster /cluster.json --key-file /run/secrets/paxos.key';
 const SMALL_CLUSTER_FLAGS = '--cluster src/docs/cluster.json --state-dir state/small';
 /** Commands that this test does not run, and why. */
 const NOT_RUN: Readonly<Record<string, string>> = {
@@ -53,8 +54,9 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   'node --import tsx test/examples/last-seat.ts C fig': 'it runs until it is stopped',
   'node --import tsx test/examples/last-seat.ts C kiwi': 'it runs until it is stopped',
   // `containers.long.ts` covers these without a container engine.
+  'sudo chown 1000 ~/containers.key': 'it needs root',
   'docker compose up --build --detach': 'it needs a container engine',
-  'docker compose exec a node --import tsx client.ts A hello --wait --cluster /cluster.json':
+  [`docker compose exec a node --import tsx client.ts A hello --wait ${CONTAINER_FLAGS}`]:
     'it needs a container engine',
   'docker compose logs --follow': 'it needs a container engine',
 };
