@@ -42,7 +42,7 @@ suite('The live page in a browser', { skip }, () => {
     await live.page.keyboard.press('j');
     await live.addEvents(new TraceBuilder().startAll().events);
     assert.equal(await live.page.title(), 'Space-time diagram of A, B, C');
-    assert.ok(live.requestedUrls.every((url) => url.startsWith(live.server.url)));
+    assert.ok(live.requestedUrls.every((url) => url.startsWith(new URL(live.server.url).origin)));
   });
 
   test('scrolls to new rows, unless the reader has scrolled up', async (t) => {
@@ -134,7 +134,7 @@ suite('The live page in a browser', { skip }, () => {
     await live.waitForSelector('#notes:text-is("two")');
   });
 
-  test('reports that its server is gone, and reconnects when it is back', async (t) => {
+  test('reports that its server is gone, and that a new one has another URL', async (t) => {
     const live = await LivePageFixture.open(t);
     await live.addEvents(new TraceBuilder().startAll().events, 'one');
     const port = Number(new URL(live.server.url).port);
@@ -144,6 +144,8 @@ suite('The live page in a browser', { skip }, () => {
     const restarted = await LiveServer.open(port);
     t.after(() => restarted.close());
     restarted.show(renderLivePage(NO_RUN, 'two'));
+    await live.waitForSelector('#connection:has-text("open the URL that it has printed")');
+    await live.page.goto(restarted.url);
     await live.waitForSelector('#notes:text-is("two")');
     assert.equal(await live.text('#connection'), '');
     assert.equal(await live.text('#errors'), '');

@@ -55,13 +55,16 @@ class LivePage {
   }
 
   #listen(): EventSource {
-    const events = new EventSource('events');
+    const events = new EventSource(`events${location.search}`);
     const showStatus = (text: string) => {
       this.#page.byId('connection').textContent = text;
     };
     events.addEventListener('open', () => showStatus(''));
     events.addEventListener('error', () => {
-      showStatus('The server does not answer: trying again \u2026');
+      const isRefused = events.readyState === EventSource.CLOSED;
+      if (isRefused)
+        showStatus('The program has been restarted: open the URL that it has printed.');
+      else showStatus('The server does not answer: trying again \u2026');
     });
     events.addEventListener('page', ({ data }) => this.#applyPage(JSON.parse(data)));
     events.addEventListener('end', ({ data }) => {
