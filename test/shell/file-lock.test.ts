@@ -121,6 +121,7 @@ test(
   async (t) => {
     const cluster = await startCluster(t, { uids: ['A'] });
     const server = cluster.server('A');
+    await server.program.waitForOutput(/ start /); // by then it has written all its files
     const files = readdirSync(cluster.stateDirectory);
     for (const flags of [[], ['--store'], ['--rejoin']]) {
       const otherCluster = join(cluster.directory, 'other.json');

@@ -4,7 +4,6 @@ import { execFileSync } from 'node:child_process';
 import { suite, test } from 'node:test';
 import { oldSpaceBytes } from '../../src/shell/runtime/heap-limit.ts';
 import { Turns } from '../../src/shell/runtime/turns.ts';
-import { JsonStateFile } from '../../src/shell/storage/json-state-file.ts';
 import { SystemEnvironment } from '../../src/shell/system-environment.ts';
 import { longTest } from '../support/extent.ts';
 import { projectUrl } from '../support/project.ts';
@@ -15,7 +14,7 @@ suite('The clocks of a real server', () => {
   test('keep monotonic time unchanged when the wall clock is set forward or back', (t) => {
     const turns = new Turns('A', [], (error) => assert.fail(String(error)));
     const messenger = { send: () => {}, reply: () => {}, canCarry: () => true };
-    const { clock } = new SystemEnvironment(turns, messenger, new JsonStateFile('nowhere', 'A'));
+    const { clock } = new SystemEnvironment(turns, messenger, { load: () => null, save: () => {} });
     const realNow = Date.now;
     const startedMs = clock.now();
     const wallStartedMs = clock.wallNow();
