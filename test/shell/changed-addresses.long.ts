@@ -12,8 +12,8 @@ import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas
 import type { Constructor, ReplicatedValue } from '../../src/replicated-value.ts';
 import { parseCluster } from '../../src/shell/config/cluster.ts';
 import { MAX_LOOKUP_BACKOFF_MS, SILENT_AFTER_MS } from '../../src/shell/net/address-book.ts';
+import { createEnvelope } from '../../src/shell/net/encrypted-envelope.ts';
 import { createSharedKey } from '../../src/shell/net/envelope.ts';
-import { createEnvelope } from '../../src/shell/net/hmac-envelope.ts';
 import { UdpTransport } from '../../src/shell/net/udp-transport.ts';
 import { FakeNetwork } from '../support/fake-network.ts';
 import { COUNTER } from '../support/nodes.ts';

@@ -12,9 +12,9 @@ import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { provisionalRefusal } from '../../src/client/messages.ts';
 import type { PeerMessage, Reply } from '../../src/messages.ts';
 import { type Cluster, parseCluster } from '../../src/shell/config/cluster.ts';
+import { createEnvelope } from '../../src/shell/net/encrypted-envelope.ts';
 import { createSharedKey, NO_AUTHENTICATION } from '../../src/shell/net/envelope.ts';
 import { Fragmenter, SAFE_DATAGRAM_BYTES } from '../../src/shell/net/fragmentation.ts';
-import { createEnvelope } from '../../src/shell/net/hmac-envelope.ts';
 import {
   isShortEnough,
   type MessengerOptions,

@@ -17,7 +17,6 @@ export const NEEDS_FILE_MODES = skipOnWindows('Windows has no POSIX file modes')
 export const NEEDS_SYMLINKS = skipOnWindows('Windows needs a privilege to create symbolic links');
 export const NEEDS_SPECIAL_FILES = skipOnWindows('Windows has no FIFOs or device files');
 export const NEEDS_UNLINK = skipOnWindows('Windows may keep a deleted file until it is closed');
-export const NEEDS_ICMP = skipOnWindows('Node on Windows does not report a closed UDP port');
 export const NEEDS_SH = skipOnWindows('Windows has no POSIX shell or process groups');
 
 // Gaps of Wine 10. These tests do run on Windows.

@@ -7,7 +7,7 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Messenger } from '../../environment.ts';
 import type { ClientMessage, Reply } from '../../messages.ts';
 import type { Cluster } from '../../shell/config/cluster.ts';
-import { createEnvelope } from '../../shell/net/hmac-envelope.ts';
+import { createEnvelope } from '../../shell/net/encrypted-envelope.ts';
 import type { Protection } from '../../shell/net/udp-messenger.ts';
 import type { Turns } from '../../shell/runtime/turns.ts';
 import { messengerWith } from '../messenger-with.ts';

@@ -1,5 +1,5 @@
 /**
- * The interface for encrypting and authenticating datagrams. `hmac-envelope.ts` implements it;
+ * The interface for encrypting and authenticating datagrams. `encrypted-envelope.ts` implements it;
  * `NO_AUTHENTICATION` is used when there is no shared key.
  */
 import { createSecretKey, type KeyObject } from 'node:crypto';

@@ -8,8 +8,8 @@ import type { Message } from '../../messages.ts';
 import { encodeDatagram } from '../../wire/datagrams.ts';
 import { type Address, formatAddress } from '../config/cluster.ts';
 import { describeError, Failure } from '../runtime/failure.ts';
+import { createEnvelope } from './encrypted-envelope.ts';
 import type { Envelope } from './envelope.ts';
-import { createEnvelope } from './hmac-envelope.ts';
 import { hintForNoAnswer } from './no-answer.ts';
 import { openSocket } from './udp-socket.ts';
 

@@ -8,7 +8,7 @@ import type { ClientAddress } from '../../../src/environment.ts';
 import type { ClientMessage } from '../../../src/messages.ts';
 import type { Constructor, ReplicatedValue } from '../../../src/replicated-value.ts';
 import { parseCluster } from '../../../src/shell/config/cluster.ts';
-import { createEnvelope } from '../../../src/shell/net/hmac-envelope.ts';
+import { createEnvelope } from '../../../src/shell/net/encrypted-envelope.ts';
 import { FakeNetwork } from '../../support/fake-network.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 import { evaluateConstant } from '../../support/sources.ts';

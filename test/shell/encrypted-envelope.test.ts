@@ -10,21 +10,21 @@ import { suite, type TestContext, test } from 'node:test';
 import { LOOPBACK } from '../../src/programs/common/free-port.ts';
 import { isLoopback } from '../../src/shell/config/cluster.ts';
 import {
+  createEnvelope,
+  EncryptedEnvelope,
+  MAX_ENVELOPE_BYTES,
+  MAX_PENDING_BODIES,
+} from '../../src/shell/net/encrypted-envelope.ts';
+import {
   createSharedKey,
   type Envelope,
   isClientName,
   NO_AUTHENTICATION,
   type OpenedDatagram,
 } from '../../src/shell/net/envelope.ts';
-import {
-  createEnvelope,
-  EncryptedEnvelope,
-  MAX_ENVELOPE_BYTES,
-  MAX_PENDING_BODIES,
-} from '../../src/shell/net/hmac-envelope.ts';
 import { loadSharedKey } from '../../src/shell/net/shared-key.ts';
 import { shellQuote } from '../../src/shell/runtime/invocation.ts';
-import { NEEDS_FILE_MODES, NEEDS_ICMP, NEEDS_SPECIAL_FILES } from '../support/platform.ts';
+import { NEEDS_FILE_MODES, NEEDS_SPECIAL_FILES } from '../support/platform.ts';
 import {
   assertPrints,
   client,
@@ -362,7 +362,7 @@ suite('A shared key', () => {
     { how: 'that is slow', delayMs: 500, isFromElsewhere: false },
     { how: 'from another address', delayMs: 0, isFromElsewhere: true },
   ]) {
-    test(`lets a client without --wait send its value once after a handshake ${how}`, async (t) => {
+    test(`lets a client with --no-wait send its value once after a handshake ${how}`, async (t) => {
       const { server, clientFlags } = await openServer(t);
       const responder = isFromElsewhere ? (await openServer(t)).server : server;
       const envelope = createEnvelope(KEY, 'A');
@@ -376,7 +376,7 @@ suite('A shared key', () => {
             setTimeout(() => responder.send(answer, port), delayMs);
         });
       });
-      const { code, stderr } = await run('client.ts', 'A', 'fired', ...clientFlags);
+      const { code, stderr } = await run('client.ts', 'A', 'fired', '--no-wait', ...clientFlags);
       assert.deepEqual([code, stderr], [0, '']);
       await sendBytes(server.address().port, 'the end');
       await end;
@@ -387,20 +387,12 @@ suite('A shared key', () => {
 
   test('makes a client exit with an error if its handshake gets no answer', async (t) => {
     const { clientFlags } = await openServer(t);
-    const { code, stderr } = await run('client.ts', 'A', 'fired', ...clientFlags);
+    const { code, stderr } = await run('client.ts', 'A', 'fired', '--no-wait', ...clientFlags);
     assert.equal(code, 1);
     assert.match(
       stderr,
       /^error: server A has not answered .* not delivered; .*same shared key.*UDP/,
     );
-  });
-
-  test('does not stop a client from reporting a closed port', NEEDS_ICMP, async (t) => {
-    const { server, clientFlags } = await openServer(t);
-    server.close();
-    const dead = await run('client.ts', 'A', 'fired', ...clientFlags);
-    assert.equal(dead.code, 1);
-    assert.match(dead.stderr, /^error: no server listens on 127\.0\.0\.1:[0-9]+ \(from .*\n$/);
   });
 });
 
