@@ -32,7 +32,7 @@ async function assertValue(cluster: Cluster, { uid }: Server, value: string): Pr
 async function rescue(t: TestContext, oldDirectory: string) {
   const cluster = await prepareCluster(t, { uids: ['A2', 'D', 'E'] });
   const rescued = temporaryDirectory(t);
-  const flags = ['--to', cluster.clusterFile, '--state-dir', rescued];
+  const flags = ['--to', cluster.clusterFile, '--state-dir', rescued, '--accept-loss'];
   const { code, stderr } = await run('src/programs/rescue.ts', oldDirectory, ...flags);
   assert.equal(code, 0, stderr);
   return {

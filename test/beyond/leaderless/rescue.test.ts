@@ -96,8 +96,8 @@ class Cluster {
 
   /** Returns the keys rescued from these servers' disks, and the note on what may be missing. */
   rescueFrom(...uids: readonly Uid[]) {
-    const { commands, doubt } = rescueLeaderlessKeys(this.statesOf(uids));
-    return { keys: [...commands].sort(), warning: doubt };
+    const { commands, losses } = rescueLeaderlessKeys(this.statesOf(uids));
+    return { keys: [...commands].sort(), warning: losses.join() };
   }
 }
 
@@ -140,7 +140,7 @@ suite('Rescue from EPaxos disks', () => {
       for (const disks of ['AB', 'BA', 'BC', 'ABC']) {
         const { keys, warning } = cluster.rescueFrom(...disks);
         assert.deepEqual(keys, ['set k two'], `commits ${lostCommits} lost, disks of ${disks}`);
-        assert.match(warning, /^these are the states of a quorum, but /);
+        assert.equal(warning, '');
       }
     }
   });
@@ -150,7 +150,7 @@ suite('Rescue from EPaxos disks', () => {
     assert.deepEqual(keys, ['set k two']);
     assert.match(
       warning,
-      /^commands known only to A and C are missing, .* may never have been chosen$/,
+      /not a quorum: commands known only to A and C are missing, .* may never have been chosen$/,
     );
   });
 
@@ -308,14 +308,19 @@ suite('Rescue from EPaxos disks', () => {
     assertRescued([...cluster.statesOf('B'), { ...backup, kept }], ['set j 20', 'set k new'], []);
   });
 
-  longTest('npm run rescue lists the keys in doubt on stderr', async (t) => {
+  longTest('npm run rescue lists the keys in doubt, and needs --accept-loss', async (t) => {
     const cluster = clusterWithOldValue('ABC');
     cluster.confirm('A', 'set "my key" new');
     const directory = temporaryDirectory(t);
     new JournalFile(directory, 'B').save(cluster.statesOf('B')[0] as ServerState);
-    const { code, stdout, stderr } = await run('src/programs/rescue.ts', directory, '--export');
+    const args = ['src/programs/rescue.ts', directory, '--export'] as const;
+    const { code, stdout, stderr } = await run(...args, '--accept-loss');
     assert.deepEqual([code, stdout.includes('set "my key" new\n')], [0, true]);
     assert.match(stderr, /\nwarning: .* a guess.*\n {2}"my key"\n$/);
+    new JournalFile(directory, 'C').save(cluster.statesOf('C')[0] as ServerState);
+    const quorum = await run(...args);
+    assert.deepEqual([quorum.code, quorum.stdout], [1, '']);
+    assert.match(quorum.stderr, /newest\nwarning: .* a guess/);
   });
 
   longTest('npm run rescue names the file of an invalid state, and what it lacks', async (t) => {

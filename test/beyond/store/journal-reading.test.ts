@@ -95,7 +95,7 @@ suite('A journal copy that was made while the server appended', () => {
     assert.throws(() => readUpToGap(unwritten(30, 40)), /line 1 is corrupt/);
   });
 
-  test('is read with a warning by npm run rescue, but refused by readStateOnDisk', async (t) => {
+  test('is read by npm run rescue --accept-loss, but refused by readStateOnDisk', async (t) => {
     const directory = temporaryDirectory(t);
     const file = new JournalFile(directory, 'A');
     for (const state of generateStoreStates(9)) file.save(state);
@@ -103,23 +103,28 @@ suite('A journal copy that was made while the server appended', () => {
     const [from, to] = [...readJournalEntries(bytes)].slice(3).map(({ endsAt }) => endsAt);
     fs.writeFileSync(file.path, bytes.fill(FILLER, from, to));
     assert.throws(() => readStateOnDisk(directory, 'A'), JournalGapError);
-    const { code, stdout, stderr } = await run('src/programs/rescue.ts', directory, '--export');
-    assert.equal(code, 0);
-    assert.match(stdout, /^set key/);
-    assert.match(stderr, /^warning: .*A\.journal has a gap in line 5,/);
+    await assertRescueNeedsConsent(directory, /warning: .*A\.journal has a gap in line 5,/);
   });
 });
 
-test('a journal that has lost its end is read with a warning by npm run rescue', async (t) => {
+/** Asserts that `rescue` gives this warning, and exports the keys only with `--accept-loss`. */
+async function assertRescueNeedsConsent(directory: string, warning: RegExp): Promise<void> {
+  const args = ['src/programs/rescue.ts', directory, '--export'] as const;
+  const refused = await run(...args);
+  assert.deepEqual([refused.code, refused.stdout], [1, '']);
+  const { code, stdout, stderr } = await run(...args, '--accept-loss');
+  assert.equal(code, 0);
+  assert.match(stdout, /^set key/);
+  assert.match(stderr, warning);
+}
+
+test('a journal that has lost its end is read by npm run rescue --accept-loss', async (t) => {
   const directory = temporaryDirectory(t);
   const file = new JournalFile(directory, 'A');
   for (const state of generateStoreStates(9)) file.save(state);
   fs.truncateSync(file.path, [...readJournalEntries(fs.readFileSync(file.path))][3]?.endsAt);
   assert.throws(() => readStateOnDisk(directory, 'A'), /it has lost its end/);
-  const { code, stdout, stderr } = await run('src/programs/rescue.ts', directory, '--export');
-  assert.equal(code, 0);
-  assert.match(stdout, /^set key/);
-  assert.match(stderr, /^warning: .*A\.journal has lost its end at line 5,/);
+  await assertRescueNeedsConsent(directory, /warning: .*A\.journal has lost its end at line 5,/);
 });
 
 suite('The lines of a journal stay short', () => {

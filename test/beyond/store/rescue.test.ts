@@ -1,6 +1,6 @@
 /** Tests disaster recovery (`npm run rescue`): building a new cluster from surviving disks. */
 import assert from 'node:assert/strict';
-import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import type { InstancePages } from '../../../src/beyond/leaderless/instance.ts';
@@ -74,25 +74,27 @@ suite('Rescue from surviving disks', () => {
     const acceptedValue = { ...change, id: 'A-0123abcd-9' };
     const stateOf = (uid: Uid) => ({ ...savedStateOf('A', ['set a 1']), uid });
     const proposer = { ...stateOf('A'), promisedId: acceptedId, acceptedId, acceptedValue };
-    const noteWith = (uid: Uid) => new RecoveredCluster([proposer, stateOf(uid)]).operatorNotes[0];
-    assert.match(noteWith('D') ?? '', /^anything B and C chose from instance 2 on is missing/);
-    assert.match(noteWith('C') ?? '', /^anything B and D chose from instance 3 on is missing/);
-    assert.match(noteWith('B') ?? '', /^these are the states of a quorum/);
+    const noteWith = (uid: Uid) => new RecoveredCluster([proposer, stateOf(uid)]).losses[0];
+    assert.match(
+      noteWith('D') ?? '',
+      /not a quorum: anything B and C chose from instance 2 on is missing/,
+    );
+    assert.match(
+      noteWith('C') ?? '',
+      /not a quorum: anything B and D chose from instance 3 on is missing/,
+    );
+    assert.equal(noteWith('B'), undefined);
   });
 
   test('uses the newest state, and reports what may be missing without a quorum', () => {
     const old = savedStateOf('A', ['set a 1']);
     const recovered = new RecoveredCluster([old, savedStateOf('C', ['set a 1', 'set a 2'])]);
     assert.deepEqual([recovered.newestServer, recovered.instanceNumber], ['C', 3]);
-    assert.match(
-      recovered.operatorNotes.join(),
-      /^these are the states of a quorum, but an old copy/,
-      'two of three are a quorum',
-    );
+    assert.deepEqual(recovered.losses, [], 'two of three are a quorum');
     const alone = new RecoveredCluster([old]);
     assert.match(
-      alone.operatorNotes.join(),
-      /^anything B and C chose from instance 2 on is missing/,
+      alone.losses.join(),
+      /not a quorum: anything B and C chose from instance 2 on is missing/,
     );
     const server = startServer(recovered.stateFor('D', NEW_UIDS));
     assert.equal(read(server, 'get a'), '2');
@@ -108,10 +110,7 @@ suite('Rescue from surviving disks', () => {
     ];
     for (const states of [disks, [...disks].reverse()]) {
       const recovered = new RecoveredCluster(states);
-      assert.match(
-        recovered.operatorNotes.at(-1) ?? '',
-        /the last accepted value is kept, but may never/,
-      );
+      assert.ok(recovered.keepsLastAccepted);
       assert.equal(read(startServer(recovered.stateFor('D', NEW_UIDS)), 'get a'), '3');
     }
   });
@@ -126,8 +125,8 @@ suite('Rescue from surviving disks', () => {
       [a, stateAfterDiskLoss('B', UIDS)],
     ]) {
       assert.match(
-        new RecoveredCluster(states).operatorNotes.join(),
-        /^anything B and C chose from instance 3 on /,
+        new RecoveredCluster(states).losses.join(),
+        /not a quorum: anything B and C chose from instance 3 on /,
       );
     }
   });
@@ -136,7 +135,7 @@ suite('Rescue from surviving disks', () => {
     const a = savedStateOf('A', ['set a 1']);
     const other = savedStateOf('B', ['set a 2']);
     assert.match(
-      new RecoveredCluster([a, other]).operatorNotes.join(),
+      new RecoveredCluster([a, other]).losses.join(),
       /states of the same instance differ/,
     );
     const otherClusterState = { ...stateAfterDiskLoss('D', ['D']), votesFrom: 1 };
@@ -207,7 +206,7 @@ test('npm run rescue prints the keys, or writes the states of a new cluster', as
     savedStateOf('A', ['set color "dark blue"', String.raw`set "a b" "x\ny"`, 'lock job one 5000']),
   );
   const rescue = (...args: string[]) =>
-    run('src/programs/rescue.ts', join(directory, 'old'), ...args);
+    run('src/programs/rescue.ts', join(directory, 'old'), '--accept-loss', ...args);
   const keys = await rescue('--export');
   assert.deepEqual(
     [keys.code, keys.stdout.split('\n').sort()],
@@ -240,6 +239,32 @@ test('npm run rescue prints the keys, or writes the states of a new cluster', as
   assert.match(refused.stderr, /A\.journal\.conflict\. Copy each .* all other surviving servers/);
 });
 
+test('npm run rescue fails, and writes nothing, without a quorum or if states differ', async (t) => {
+  const directory = temporaryDirectory(t);
+  const backUp = (uid: Uid, command: string) => {
+    const file = new JournalFile(temporaryDirectory(t), uid);
+    file.save(savedStateOf(uid, [command]));
+    return file.path;
+  };
+  const [a, b, c] = [backUp('A', 'set a 1'), backUp('B', 'set a 1'), backUp('C', 'set a 2')];
+  const cluster = join(directory, 'new.json');
+  writeFileSync(cluster, '{"D":"127.0.0.1:1"}');
+  const rescue = (...args: string[]) => run('src/programs/rescue.ts', ...args);
+  for (const [args, why] of [
+    [[a, '--export'], /not a quorum/],
+    [[a, '--to', cluster, '--state-dir', join(directory, 'new')], /not a quorum/],
+    [[a, c, '--export'], /differ between servers/],
+  ] as const) {
+    const { code, stdout, stderr } = await rescue(...args);
+    assert.deepEqual([code, stdout], [1, '']);
+    assert.match(stderr, why);
+    assert.match(stderr, /--accept-loss\n$/);
+  }
+  assert.ok(!existsSync(join(directory, 'new')));
+  const { code, stdout } = await rescue(a, b, '--export');
+  assert.deepEqual([code, stdout], [0, 'set a 1\n']);
+});
+
 test('npm run rescue restores a backup of JSON files, and refuses a damaged one', async (t) => {
   const directory = temporaryDirectory(t);
   const backup = join(directory, 'backup');
@@ -255,7 +280,7 @@ test('npm run rescue restores a backup of JSON files, and refuses a damaged one'
   new JsonStateFile(backup, 'A').save(server.saved as ServerState);
   const cluster = join(directory, 'new.json');
   writeFileSync(cluster, '{"D":"127.0.0.1:1"}');
-  const targetArgs = ['--to', cluster, '--state-dir', join(directory, 'new')];
+  const targetArgs = ['--to', cluster, '--state-dir', join(directory, 'new'), '--accept-loss'];
   const result = await run('src/programs/rescue.ts', backup, ...targetArgs);
   assert.deepEqual(
     [result.code, result.stderr.split('\n')[0]],
@@ -276,7 +301,7 @@ test(
     const directory = temporaryDirectory(t);
     const command = 'set a\x9b \x1b[2J';
     new JournalFile(directory, 'A').save(savedStateOf('A', [command]));
-    const args = [directory, '--export'];
+    const args = [directory, '--export', '--accept-loss'];
     const { stdout } = await startInTerminal(t, 'src/programs/rescue.ts', args).end();
     assert.ok(stdout.includes(String.raw`set "a\u009b" "\u001b[2J"`), JSON.stringify(stdout));
     assert.equal((await run('src/programs/rescue.ts', ...args)).stdout, `${command}\n`);
