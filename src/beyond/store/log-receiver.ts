@@ -20,6 +20,7 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import type { PeerMessage } from '../../messages.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
+import { MAX_FIRST_INSTANCE } from './first-instance.ts';
 import type { IncomingSnapshot } from './incoming-snapshot.ts';
 import type { LogOnDisk } from './log.ts';
 import type { LogSender } from './log-sender.ts';
@@ -88,6 +89,13 @@ export function LogReceiver<TBase extends Constructor<LogSender>>(Base: TBase) {
      */
     protected isLaterInstance(instanceNumber: number): boolean {
       return instanceNumber > this.instanceNumber;
+    }
+
+    /** A server without any link cannot know where the chain starts: see `first-instance.ts`. */
+    protected override isImplausible(message: PeerMessage): boolean {
+      const { instanceNumber } = message;
+      const mayBeRestored = instanceNumber > 1 && instanceNumber <= MAX_FIRST_INSTANCE;
+      return this.instanceNumber === 1 && mayBeRestored ? false : super.isImplausible(message);
     }
 
     override stop(): void {

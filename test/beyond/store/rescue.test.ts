@@ -22,6 +22,7 @@ import { NEEDS_TERMINAL, startInTerminal } from '../../support/pseudo-terminal.t
 import { ReplicaHarness } from '../../support/replica-harness.ts';
 
 const UIDS = ['A', 'B', 'C'];
+const NOW_MS = Date.UTC(2030, 0);
 
 function link(number: number, update: string): Link {
   return { update, id: `A-0123abcd-${number}` };
@@ -89,18 +90,33 @@ suite('Rescue from surviving disks', () => {
   test('uses the newest state, and reports what may be missing without a quorum', () => {
     const old = savedStateOf('A', ['set a 1']);
     const recovered = new RecoveredCluster([old, savedStateOf('C', ['set a 1', 'set a 2'])]);
-    assert.deepEqual([recovered.newestServer, recovered.instanceNumber], ['C', 3]);
+    assert.equal(recovered.newestServer, 'C');
     assert.deepEqual(recovered.losses, [], 'two of three are a quorum');
     const alone = new RecoveredCluster([old]);
     assert.match(
       alone.losses.join(),
       /not a quorum: anything B and C chose from instance 2 on is missing/,
     );
-    const server = startServer(recovered.stateFor('D', NEW_UIDS));
+    const server = startServer(recovered.stateFor('D', NEW_UIDS, NOW_MS));
     assert.equal(read(server, 'get a'), '2');
-    assert.equal(server.replica.instanceNumber, 3);
-    const other = startServer(recovered.stateFor('A2', NEW_UIDS));
+    const other = startServer(recovered.stateFor('A2', NEW_UIDS, NOW_MS));
     assert.equal(other.replica.digest, server.replica.digest);
+  });
+
+  test('starts a store beyond all instances since the backup, also after an earlier restore', () => {
+    const restore = (state: ServerState, uid: Uid, nowMs: number) =>
+      new RecoveredCluster([state]).stateFor(uid, [uid], nowMs);
+    const backup = savedStateOf('A', ['set a 1']);
+    const restored = restore(backup, 'D', NOW_MS);
+    assert.ok(restored.instanceNumber > 1e12);
+    const maxPerSecond = 50_000;
+    for (const state of [backup, restored]) {
+      const { instanceNumber } = restore(state, 'E', NOW_MS + 1_000);
+      assert.ok(instanceNumber > restored.instanceNumber + maxPerSecond);
+    }
+    for (const wrongMs of [0, NOW_MS - 1_000, Date.UTC(2200, 0)]) {
+      assert.throws(() => restore(restored, 'E', wrongMs), /clock is wrong/);
+    }
   });
 
   test('keeps the value with the highest proposal id, because it may have been chosen', () => {
@@ -111,7 +127,7 @@ suite('Rescue from surviving disks', () => {
     for (const states of [disks, [...disks].reverse()]) {
       const recovered = new RecoveredCluster(states);
       assert.ok(recovered.keepsLastAccepted);
-      assert.equal(read(startServer(recovered.stateFor('D', NEW_UIDS)), 'get a'), '3');
+      assert.equal(read(startServer(recovered.stateFor('D', NEW_UIDS, NOW_MS)), 'get a'), '3');
     }
   });
 
@@ -147,7 +163,7 @@ suite('Rescue from surviving disks', () => {
 
   test('rejects a new server that has the name of an old one', () => {
     const recovered = new RecoveredCluster([savedStateOf('A', ['set a 1'])]);
-    const buildState = () => recovered.stateFor('D', ['B', 'D']);
+    const buildState = () => recovered.stateFor('D', ['B', 'D'], NOW_MS);
     assert.throws(buildState, /^Error: the old cluster had a server B, .* a new name, like B2$/);
   });
 
@@ -161,7 +177,7 @@ suite('Rescue from surviving disks', () => {
       proposalValue: link(1, 'hello'),
     });
     const recovered = new RecoveredCluster([server.saved]);
-    const next = startServer(recovered.stateFor('D', NEW_UIDS), PlainReplica);
+    const next = startServer(recovered.stateFor('D', NEW_UIDS, NOW_MS), PlainReplica);
     assert.equal(next.replica.chain.currentValue, 'hello');
     assert.throws(() => recovered.commands, /this cluster is not a store/);
     assert.throws(

@@ -1,0 +1,27 @@
+/**
+ * The instance at which a restored store starts.
+ *
+ * Fencing tokens and versions are instance numbers, so the new cluster must not repeat any number
+ * of the old one. A backup does not show how far the old cluster went on, or whether the same
+ * backup was restored before. So the number comes from the clock, which counts faster than any
+ * cluster: each instance needs a round of Paxos and a save.
+ */
+
+const EPOCH_MS = Date.UTC(2020, 0);
+const INSTANCES_PER_MS = 100;
+
+/** The highest instance at which a chain can start. The clock reaches it in the year 2109. */
+export const MAX_FIRST_INSTANCE = 2 ** 48;
+
+/**
+ * Returns an instance that no cluster has reached at the time `wallNowMs`. Throws if the clock must
+ * be wrong, given that the old cluster has reached the instance `reached`.
+ */
+export function firstInstanceAfterRestore(wallNowMs: number, reached: number): number {
+  const first = Math.floor((wallNowMs - EPOCH_MS) * INSTANCES_PER_MS);
+  if (first > reached && first <= MAX_FIRST_INSTANCE) return first;
+  throw new Error(
+    `this machine's clock is wrong: it gives the new cluster the first instance ${first}, but ` +
+      `that must be from ${reached + 1} to ${MAX_FIRST_INSTANCE}. Set the clock`,
+  );
+}
