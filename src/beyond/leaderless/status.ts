@@ -5,7 +5,6 @@
 
 import type { RequestId, UpdateLink } from '../../chain.ts';
 import { provisionalRefusal } from '../../client/messages.ts';
-import { FNV_OFFSET, mixText } from '../../digest.ts';
 import type { ClientAddress } from '../../environment.ts';
 import { type ClientMessage, clusterName, type Reply } from '../../messages.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
@@ -25,8 +24,6 @@ const REFUSAL_MESSAGES: { readonly [Type in ClientMessage['type']]?: string } = 
 
 /** What a request did. */
 export interface Effect {
-  /** The FNV-1a hash of the request's command. */
-  readonly command: number;
   /** Whether the command created a key. */
   readonly isNew: boolean;
 }
@@ -115,8 +112,7 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
       super.onCommandApplied(changes, link);
       if (!('request' in link)) return;
       const isNew = changes.some((change) => change.isNew === true);
-      const command = mixText(FNV_OFFSET, link.update);
-      this.#effects.set(link.request as RequestId, { command, isNew });
+      this.#effects.set(link.request as RequestId, { isNew });
       const [oldest] = this.#effects.keys();
       if (this.#effects.size > MAX_CLIENT_TABLE_SIZE && oldest) this.#effects.delete(oldest);
     }

@@ -6,6 +6,9 @@
  * state in many messages, so it can remember many more clients, and their answers. This table
  * decides which requests are new, and it is part of every snapshot.
  *
+ * Each entry also has a hash of its command, which the answer repeats. So a client can tell its own
+ * answer from that to another command under the same request id.
+ *
  * The table's size is bounded. It holds at most `MAX_CLIENT_TABLE_SIZE` clients, and an answer has
  * at most `MAX_ANSWER_LENGTH` characters, so all answers together take at most four million bytes.
  * `chain.ts` explains which client is evicted when a new one arrives, and why eviction cannot make
@@ -18,17 +21,25 @@ import {
   type RequestStatus,
   requestStatusFromLatest,
 } from '../../chain.ts';
+import { FNV_OFFSET, mixText } from '../../digest.ts';
 import { detachString } from './memory.ts';
 import { IncrementalDigest, MAX_ANSWER_LENGTH } from './state-machine.ts';
 
 /** The maximum number of clients in the table. */
 export const MAX_CLIENT_TABLE_SIZE = 10_000;
 
+/** Returns the 32-bit hash of a command. Snapshots store it, so it cannot change. */
+export function hashCommand(command: string): number {
+  return mixText(FNV_OFFSET, command);
+}
+
 /** A client's latest request that took effect, the instance that chose it, and its answer. */
 interface ClientEntry {
   readonly number: number;
   readonly instanceNumber: number;
   readonly answer: string;
+  /** Undefined in a snapshot from before release 2.0. So the digest leaves it out. */
+  readonly commandHash: number | undefined;
 }
 
 /** A table entry in a snapshot. */
@@ -37,6 +48,7 @@ type ClientEntryPiece = readonly [
   requestNumber: number,
   instanceNumber: number,
   answer: string,
+  commandHash?: number,
 ];
 
 /**
@@ -66,15 +78,20 @@ export class ClientTable {
     return this.#entries.get(parseRequestId(request).client)?.answer;
   }
 
+  /** Returns the hash of the command that got the answer of `answerTo`, if known. */
+  commandHashOf(request: RequestId): number | undefined {
+    return this.#entries.get(parseRequestId(request).client)?.commandHash;
+  }
+
   /**
    * Records that a request took effect. If the table is then too large, evicts the least recently
    * active client.
    */
-  remember(request: RequestId, instanceNumber: number, answer: string): void {
+  remember(request: RequestId, instanceNumber: number, answer: string, commandHash?: number): void {
     const { client, number } = parseRequestId(request);
     this.#remove(client);
     // The answer may be a substring of a long command. A copy does not keep that command in memory.
-    this.#put(client, { number, instanceNumber, answer: detachString(answer) });
+    this.#put(client, { number, instanceNumber, answer: detachString(answer), commandHash });
     if (this.#entries.size <= this.#maxClients) return;
     for (const [oldest, entry] of this.#entries) {
       this.#remove(oldest);
@@ -98,8 +115,9 @@ export class ClientTable {
   /** Returns a copy of the table as snapshot pieces: `#forgottenUpTo`, and then the entries. */
   snapshot(): Iterable<unknown> {
     const pieces = [...this.#entries].map(
-      ([client, { number, instanceNumber, answer }]): ClientEntryPiece => {
-        return [client, number, instanceNumber, answer];
+      ([client, { number, instanceNumber, answer, commandHash }]): ClientEntryPiece => {
+        const piece = [client, number, instanceNumber, answer] as const;
+        return commandHash === undefined ? piece : [...piece, commandHash];
       },
     );
     return [this.#forgottenUpTo, ...pieces];
@@ -111,12 +129,12 @@ export class ClientTable {
     if (!isClientEntryPiece(piece))
       throw new Error(
         'invalid client table entry in the snapshot: expected [client, request number, ' +
-          `instance number, answer of at most ${MAX_ANSWER_LENGTH} characters]`,
+          `instance number, answer of at most ${MAX_ANSWER_LENGTH} characters, hash]`,
       );
-    const [client, number, instanceNumber, answer] = piece;
+    const [client, number, instanceNumber, answer, commandHash] = piece;
     if (this.#entries.has(client))
       throw new Error('invalid snapshot: its client table has two entries for one client');
-    this.#put(client, { number, instanceNumber, answer });
+    this.#put(client, { number, instanceNumber, answer, commandHash });
   }
 
   /** The digest of the table, as eight hexadecimal digits. */
@@ -152,13 +170,14 @@ function isNonNegativeInteger(value: unknown): value is number {
 }
 
 function isClientEntryPiece(piece: unknown): piece is ClientEntryPiece {
-  if (!Array.isArray(piece) || piece.length !== 4) return false;
-  const [client, number, instanceNumber, answer] = piece;
+  if (!Array.isArray(piece) || piece.length > 5) return false;
+  const [client, number, instanceNumber, answer, commandHash = 0] = piece;
   const isAnswer = typeof answer === 'string' && answer.length <= MAX_ANSWER_LENGTH;
   return (
     typeof client === 'string' &&
     isNonNegativeInteger(number) &&
     isNonNegativeInteger(instanceNumber) &&
-    isAnswer
+    isAnswer &&
+    isNonNegativeInteger(commandHash)
   );
 }

@@ -7,7 +7,8 @@
  * cluster: each instance needs a round of Paxos and a save.
  */
 
-const EPOCH_MS = Date.UTC(2020, 0);
+/** The start of the year 2020. */
+const EPOCH_MS = 1_577_836_800_000;
 const INSTANCES_PER_MS = 100;
 
 /** The highest instance at which a chain can start. The clock reaches it in the year 2109. */

@@ -64,6 +64,21 @@ suite('The client table', () => {
     assert.equal(digests.size, 6);
   });
 
+  test('keeps the hash of a command in a snapshot, and restores an entry without one', () => {
+    const table = new ClientTable(3);
+    const request = makeRequestId(1);
+    table.remember(request, 5, 'ok', 1234);
+    const [, piece] = JSON.parse(JSON.stringify([...table.snapshot()]));
+    for (const [stored, hash] of [
+      [piece, 1234],
+      [piece.slice(0, -1), undefined],
+    ]) {
+      const restored = new ClientTable(3);
+      restored.restore(stored);
+      assert.deepEqual([restored.commandHashOf(request), restored.digest], [hash, table.digest]);
+    }
+  });
+
   test('holds at most 4 MB of answers for its 10,000 clients', () => {
     assert.equal(MAX_CLIENT_TABLE_SIZE, 10_000);
     assert.ok(2 * MAX_CLIENT_TABLE_SIZE * MAX_ANSWER_LENGTH <= 4_000_000);
