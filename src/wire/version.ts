@@ -7,6 +7,9 @@ import { FatalStateError } from '../checks/cluster-check.ts';
 export const NEWER_VERSION_MESSAGE =
   'a newer version of this program wrote this data: run that version instead';
 
+/** A fatal error that an upgrade cures. The server's saved state is intact. */
+export class UpgradeNeededError extends FatalStateError {}
+
 /**
  * Throws `FatalStateError` unless the `version` field is absent or an integer of at most `latest`.
  */

@@ -21,6 +21,7 @@
  *      server.
  */
 
+import type { Link } from '../../chain.ts';
 import { IMPLAUSIBLE_PREFIX } from '../../checks/plausibility.ts';
 import { type ProposalId, RESERVED_NUMBER, type Uid } from '../../composable-paxos.ts';
 import type {
@@ -165,6 +166,8 @@ export class Leaderless extends Instances {
       const reason = 'a pre-accept must come from the owner and carry a command';
       return this.traceIgnored(instanceNumber, `${IMPLAUSIBLE_PREFIX}: ${reason}`);
     }
+    // The conflict keys of an unknown command are unknown too, so the answer could be wrong.
+    this.checkApplicable(link);
     const knownDependencies =
       instance.preAcceptRecord === null ? this.computeDependencies(instanceNumber, command) : [];
     if (sortedUnique([...link.after, ...knownDependencies]).length > MAX_DEPENDENCIES) {
@@ -320,6 +323,9 @@ export class Leaderless extends Instances {
     return sortedUnique(this.conflictIndex.dependenciesFor([conflictKey]));
   }
 
+  /** Throws if this server could not execute a new link. Called before the link is saved. */
+  protected checkApplicable(_link: Link): void {}
+
   /** Called periodically, to tell the peers the latest instances that this server knows. */
   protected onHeartbeatTimer(): void {}
 
@@ -412,6 +418,7 @@ export class Leaderless extends Instances {
    * this server may save it later.
    */
   #commit(link: EpaxosLink, commitEvent: CommitEvent): void {
+    this.checkApplicable(link);
     const { instanceNumber } = commitEvent;
     const instance = this.getOrCreateInstance(instanceNumber);
     instance.chosen = link;

@@ -165,6 +165,12 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
 
     // Hooks for the layers that extend this one and build a state machine from the links.
 
+    /**
+     * Throws if this server could not apply a new link, which stops it before the link is saved.
+     * Not called during replay, so that every stored log still opens.
+     */
+    protected checkApplicable(_link: Link): void {}
+
     /** Applies the link chosen in this instance. Also called during replay at startup. */
     protected apply(_link: Link, _instanceNumber: number): void {}
 
@@ -259,6 +265,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     }
 
     protected override advanced(link: Link | null): void {
+      if (link !== null) this.checkApplicable(link);
       super.advanced(link);
       if (link === null) return;
       this.#links.push(link);
