@@ -5,6 +5,7 @@ import { LeaderlessReplica } from '../../../src/beyond/leaderless/replicas.ts';
 import { budgetBytes, entryBytes, MEMORY_BUDGETS } from '../../../src/beyond/store/memory.ts';
 import type { FoundReply, StatusReply } from '../../../src/beyond/store/messages.ts';
 import { keeping, StoreReplica } from '../../../src/beyond/store/replicas.ts';
+import { RecoveredCluster } from '../../../src/beyond/store/rescue.ts';
 import { Watch } from '../../../src/beyond/store/watch.ts';
 import type { RefusedReply } from '../../../src/client/messages.ts';
 import type { Environment } from '../../../src/environment.ts';
@@ -50,8 +51,8 @@ class LimitedServer extends ReplicaHarness {
   }
 
   /** Sets keys until the store refuses one, and returns how many it accepted. */
-  fill(): number {
-    for (let key = 0; ; key += 1) if (this.request(`set k${key} ${VALUE}`) !== 'ok') return key;
+  fill(prefix = 'k', value = VALUE): number {
+    for (let n = 0; ; n += 1) if (this.request(`set ${prefix}${n} ${value}`) !== 'ok') return n;
   }
 }
 
@@ -59,16 +60,18 @@ suite('A store at its memory limit', () => {
   test('refuses new values, but accepts reads, deletes and shorter values', () => {
     const server = new LimitedServer(MEMORY_BYTES);
     const count = server.fill();
-    assert.equal(count, Math.ceil(MEMORY_BYTES / 8 / entryBytes('k1', VALUE)));
+    assert.equal(count, Math.floor(MEMORY_BYTES / 8 / entryBytes('k1', VALUE)));
     const { why, isFinal, isFull } = server.replies.at(-1) as RefusedReply;
     assert.match(why, /^the store is full: it uses 1\.0 of 1\.0 MB: delete keys/);
     assert.deepEqual([isFinal, isFull], [false, true]);
+    server.fill('tiny', '1');
+    const size = server.query('size');
     const { digest } = server.replica;
     assert.match(server.request('add n 1'), /full/);
     assert.match(server.request(`all "set new ${VALUE}x" "delete k1"`), /full/);
     server.replica.submit('set new 1');
     assert.equal(server.replica.digest, digest);
-    assert.equal(server.query('size'), `${count}`);
+    assert.equal(server.query('size'), size);
     assert.equal(server.request(`lock job alice 60000`).slice(0, 5), 'token');
     assert.equal(server.request(`set k0 ${VALUE.toUpperCase()}`), 'ok');
     // Each of these characters takes six in a snapshot (`\u00e9`).
@@ -77,6 +80,33 @@ suite('A store at its memory limit', () => {
     assert.equal(server.request('swap k9 longer x'), 'it is something else by now');
     assert.equal(server.request('all "set k2 short" "delete k1"'), 'ok');
     assert.equal(server.request('set new 1'), 'ok');
+  });
+
+  test('exports keys that all fit a store with the same limit', () => {
+    const server = new LimitedServer(MEMORY_BYTES / 8);
+    server.fill('z', JSON.stringify('"'.repeat(1_000)));
+    server.request('delete z0');
+    server.request(`all ${Array.from({ length: 100 }, (_, n) => `"set b${n} 1"`).join(' ')}`);
+    server.fill('a', '1');
+    server.wait(1_000);
+    const other = new LimitedServer(MEMORY_BYTES / 8);
+    for (const command of new RecoveredCluster([server.saved]).commands) other.request(command);
+    assert.equal(other.query('size'), server.query('size'));
+  });
+
+  test('proposes only as much of a batch as fits after the writes of its peers', () => {
+    const server = new LimitedServer(MEMORY_BYTES, null, ['A', 'B', 'C']);
+    for (let n = 0; n < 10; n += 1) server.request(`set own${n} ${'x'.repeat(2_400)}`);
+    const links = Array.from({ length: 33 }, (_, n) => ({
+      update: `set k${n} ${VALUE.slice(200)}`,
+      id: `B-1-${n + 1}`,
+    }));
+    server.replica.receive('B', { type: 'links', instanceNumber: 34, first: 1, links });
+    const { instanceNumber, proposalId } = server.lastSent('prepare');
+    const promise = { instanceNumber, proposalId, lastAcceptedId: null, lastAcceptedValue: null };
+    server.replica.receive('B', { type: 'promise', ...promise });
+    const { proposalValue } = server.lastSent('accept');
+    assert.equal('batch' in proposalValue && proposalValue.batch.length, 3);
   });
 
   test('accepts every transaction that reduces the size of the stored data', () => {
@@ -111,10 +141,10 @@ suite('A store at its memory limit', () => {
     const manyKeys = (prefix: string) => {
       return `all ${Array.from({ length: 1_500 }, (_, n) => `"set ${prefix}${n} 1"`).join(' ')}`;
     };
-    for (const prefix of 'abc') server.request(manyKeys(prefix));
+    for (const prefix of 'ab') server.request(manyKeys(prefix));
     assert.match(server.request(manyKeys('d')), /reserved for waiting commands/);
     assert.equal((server.replies.at(-1) as RefusedReply).isFull, undefined);
-    assert.equal(server.replica.waitingCount, 3);
+    assert.equal(server.replica.waitingCount, 2);
 
     // The first command is chosen and then undone. A read takes its place in the queue.
     const [first] = server.decisions.flatMap((event) => (event.event === 'update' ? [event] : []));
@@ -129,9 +159,9 @@ suite('A store at its memory limit', () => {
       requestId: '00000000000000aa-1-1',
       isLocal: false,
     });
-    assert.equal(server.replica.waitingCount, 3);
+    assert.equal(server.replica.waitingCount, 2);
     server.request(manyKeys('d'));
-    assert.equal(server.replica.waitingCount, 4);
+    assert.equal(server.replica.waitingCount, 3);
   });
 
   test('refuses a write that needs memory reserved for a queued transaction', () => {
@@ -200,7 +230,7 @@ suite('A store at its memory limit', () => {
     const set = { type: 'request', requestId, value: 'set n 1' } as const;
     server.replica.receiveFromClient('client', set);
     for (let n = 0; n < 7; n += 1) server.request(`set k${n} ${'é'.repeat(VALUE.length)}`);
-    assert.match(server.request('set new 1'), /reserved/);
+    assert.match(server.request(`set new ${'é'.repeat(VALUE.length)}`), /reserved/);
     const replies = server.replies.length;
     server.replica.receiveFromClient('client', set);
     assert.equal(server.replies.length, replies);
@@ -210,7 +240,7 @@ suite('A store at its memory limit', () => {
     const server = new LimitedServer(MEMORY_BYTES, null, ['A', 'B', 'C'], LeaderlessReplica);
     for (let n = 0; n < 40; n += 1) server.request(`set k${n} ${VALUE}`);
     const share = MEMORY_BYTES / 8 / 3;
-    assert.equal(server.replica.waitingCount, Math.ceil(share / entryBytes(`set k1 ${VALUE}`)));
+    assert.equal(server.replica.waitingCount, Math.floor(share / entryBytes(`set k1 ${VALUE}`)));
   });
 
   test('can restart with a lower limit, and still applies commands chosen by its peers', () => {
