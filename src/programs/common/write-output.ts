@@ -1,5 +1,6 @@
 /** Writes the file that a flag like `--output` names, without overwriting an unrelated file. */
 import { closeSync, openSync, readSync, statSync, writeFileSync } from 'node:fs';
+import { writePrivateFile } from '../../shell/output/private-file.ts';
 import { describeError, Failure } from '../../shell/runtime/failure.ts';
 
 /** A kind of output file. */
@@ -10,6 +11,8 @@ export interface OutputKind {
   readonly sign: string;
   /** What to do if an unrelated file is in the way, if the user cannot choose another name. */
   readonly advice?: string;
+  /** Whether the file has no values, so that other users may read it. */
+  readonly isPublic?: boolean;
 }
 
 const HEADER_BYTES = 4_096;
@@ -21,7 +24,7 @@ const HEADER_BYTES = 4_096;
  */
 export function writeOutput(output: OutputKind, path: string, text: string): string {
   const exists = checkOutput(output, path);
-  runOrFail(output, path, () => writeFileSync(path, text));
+  runOrFail(output, path, () => (output.isPublic ? writeFileSync : writePrivateFile)(path, text));
   return exists ? ' (replaced the earlier file)' : '';
 }
 

@@ -70,7 +70,7 @@ if (fs.existsSync(stateFile)) state = JSON.parse(fs.readFileSync(stateFile, 'utf
 /** Changes the state, and returns once it is on disk. A failed save throws and ends the server. */
 function save(changes: Partial<typeof state>): void {
   state = { ...state, ...changes };
-  fs.writeFileSync(`${stateFile}.new`, JSON.stringify(state), { flush: true });
+  fs.writeFileSync(`${stateFile}.new`, JSON.stringify(state), { flush: true, mode: 0o600 });
   fs.renameSync(`${stateFile}.new`, stateFile); // atomic: a crash leaves the old or the new state
   if (process.platform === 'win32') return; // Windows cannot fsync a directory
   const directory = fs.openSync(values['state-dir'], 'r');

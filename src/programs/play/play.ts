@@ -69,13 +69,13 @@ await runProgram(async (args) => {
   const bookUrl = book ?? (hasBook ? SAME_DIRECTORY_BOOK_URL : null);
   const page = await buildPlayground(picture, bookUrl, toOpen?.story);
   if (toOpen !== null) printProse(toOpen.note);
-  if (output !== undefined) return writePage(output, page);
+  if (output !== undefined) return writePage(output, page, /* hasStory */ toOpen !== null);
   const url = await serveUntilInterrupted(page, hasBook, listenOptions);
   openBrowser(url, command);
 });
 
-function writePage(output: string, page: string): void {
-  const replacedNote = writeOutput(PLAYGROUND, output, page);
+function writePage(output: string, page: string, hasStory: boolean): void {
+  const replacedNote = writeOutput({ ...PLAYGROUND, isPublic: !hasStory }, output, page);
   const size = `${Math.round(Buffer.byteLength(page) / 1_000)} kB`;
   printProse(`the playground is in ${output}: ${size}${replacedNote}`);
 }

@@ -18,7 +18,7 @@ export class SmallStateFile implements Storage {
    */
   save(state: ServerState): void {
     const temporary = `${this.#path}.tmp`;
-    const file = fs.openSync(temporary, 'w');
+    const file = fs.openSync(temporary, 'w', 0o600);
     fs.writeFileSync(file, `${JSON.stringify(state, null, 2)}\n`); // step 1
     fs.fsyncSync(file); // step 2
     fs.closeSync(file);

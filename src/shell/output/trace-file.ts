@@ -25,6 +25,7 @@ import { printAdvice } from '../runtime/advice.ts';
 import { describeError, Failure } from '../runtime/failure.ts';
 import type { Sink } from '../runtime/turns.ts';
 import { retryWhileLocked } from '../storage/retry-while-locked.ts';
+import { openPrivateFile } from './private-file.ts';
 
 /** The suffix of a rotated trace file. */
 export const ROTATED_SUFFIX = '.1';
@@ -100,7 +101,7 @@ export class TraceFile implements Sink {
     this.#path = path;
     this.#maxBytes = maxBytes;
     try {
-      this.#file = openSync(path, 'a+');
+      this.#file = openPrivateFile(path, 'a+');
       this.#openedStats = this.#prepareToAppend(this.#file);
     } catch (error) {
       throw this.#failure(error);
@@ -134,7 +135,7 @@ export class TraceFile implements Sink {
       if (this.#bytes < this.#maxBytes) return;
       this.close(); // WSL loses track of a file that is renamed while it is open
       retryWhileLocked(() => renameSync(this.#path, this.#path + ROTATED_SUFFIX));
-      this.#switchTo(openSync(this.#path, 'a+'));
+      this.#switchTo(openPrivateFile(this.#path, 'a+'));
     } catch (error) {
       throw this.#failure(error);
     }
@@ -158,7 +159,7 @@ export class TraceFile implements Sink {
       const stats = statSync(this.#path, { throwIfNoEntry: false });
       const isSame = stats?.ino === this.#openedStats.ino && stats.dev === this.#openedStats.dev;
       if (isSame && this.#file !== null && stats.size >= this.#bytes) return;
-      file = openSync(this.#path, 'a+');
+      file = openPrivateFile(this.#path, 'a+');
     } catch (error) {
       const why = `cannot be opened again: ${describeError(error)}; until it can, events are lost`;
       if (this.#file !== null) this.#warn(`the trace file ${this.#path} is gone, and ${why}`);

@@ -48,7 +48,7 @@ export class HistoryFile {
   constructor(path: string, isStore: boolean) {
     this.path = path;
     this.#recorder = new HistoryRecorder(isStore);
-    writeFileSync(path, '');
+    writeFileSync(path, '', { mode: 0o600 });
   }
 
   /** The time, rounded to microseconds. Equal times count as concurrent, which is safe. */
