@@ -11,7 +11,8 @@ export async function exportState<State, Command, Result>(
   const backup = survivor.readStale();
   await survivor.close();
   if (backup.revision === 0) throw new Error('no saved change: check uid and stateDirectory');
-  writeFileSync(file, JSON.stringify(backup), { flag: 'wx' }); // never over an earlier backup
+  // Never over an earlier backup, and only for its owner to read.
+  writeFileSync(file, JSON.stringify(backup), { flag: 'wx', mode: 0o600 });
 }
 
 /** Returns the options of the cluster that follows the one that ran with `options`. */
