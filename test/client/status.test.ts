@@ -25,7 +25,9 @@ for (const Replica of [
   ThriftyReplica,
 ]) {
   test(`${Replica.name} reports a peer as heard after a message of any type`, () => {
-    for (const message of EVERY_SAMPLE.filter(isPeerMessage)) {
+    for (const sample of EVERY_SAMPLE.filter(isPeerMessage)) {
+      // A store stops at a chosen value that is no command.
+      const message = JSON.parse(JSON.stringify(sample).replaceAll('"hello"', '"set a 1"'));
       const { replica, replies } = new ReplicaHarness(Replica, UIDS);
       replica.start();
       replica.receive('B', message);

@@ -103,7 +103,7 @@ suite('Rescue from surviving disks', () => {
     assert.equal(other.replica.digest, server.replica.digest);
   });
 
-  test('starts a store beyond all instances since the backup, also after an earlier restore', () => {
+  test('starts a store beyond all earlier instances, also those of another restore', () => {
     const restore = (state: ServerState, uid: Uid, nowMs: number) =>
       new RecoveredCluster([state]).stateFor(uid, [uid], nowMs);
     const backup = savedStateOf('A', ['set a 1']);
@@ -255,7 +255,7 @@ test('npm run rescue prints the keys, or writes the states of a new cluster', as
   assert.match(refused.stderr, /A\.journal\.conflict\. Copy each .* all other surviving servers/);
 });
 
-test('npm run rescue fails, and writes nothing, without a quorum or if states differ', async (t) => {
+test('npm run rescue writes nothing without a quorum, or if states differ', async (t) => {
   const directory = temporaryDirectory(t);
   const backUp = (uid: Uid, command: string) => {
     const file = new JournalFile(temporaryDirectory(t), uid);
