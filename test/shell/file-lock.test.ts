@@ -165,7 +165,7 @@ test(
     writeFileSync(clusterFile, '{"D":"127.0.0.1:1","E":"127.0.0.1:2"}');
     const lock = await lockFiles(directory, 'E');
     const survivor = join(PROJECT, 'test/stored-data/1.3/plain');
-    const flags = ['--to', clusterFile, '--state-dir', directory];
+    const flags = ['--to', clusterFile, '--state-dir', directory, '--accept-loss'];
     const { code, stderr } = await run('src/programs/rescue.ts', survivor, ...flags);
     lock.close();
     assert.equal(code, 1);

@@ -32,7 +32,7 @@ export async function createLock(
   const winning = `lock ${context.key} ${owner} ${ms}`;
   const losing = formatLosingCommand(context.key, ms);
   const result = await sendWinningOrLosing(context, owner, winning, losing);
-  const applied = await toAppliedCommand(context, result, [winning, losing]);
+  const applied = toAppliedCommand(context, result, [winning, losing]);
   const { answer, requestId } = applied;
   // The lock was released between the read and the losing command.
   if (answer === NOT_HELD) throw alreadyHeldError(owner, undefined, requestId);

@@ -18,7 +18,7 @@ import type { Store } from '../store/store.ts';
 import { NodeError } from './api.ts';
 import { formatHash, freezeJson } from './frozen-json.ts';
 import { JsonMachine } from './json-machine.ts';
-import type { MachineDefinition } from './machine-definition.ts';
+import { type MachineDefinition, splitCommand } from './machine-definition.ts';
 
 /** A node's saved log. The field names are part of the format on disk, and cannot change. */
 interface NodeLogOnDisk extends LogOnDisk {
@@ -60,6 +60,11 @@ export function UserMachine<TBase extends Constructor<Store>>(
     /** The suffix makes this replica reject peers with another machine or version. */
     override get cluster(): string {
       return `${super.cluster} of ${suffix}`;
+    }
+
+    /** Leaves out the machine's version, because a retry may come after an upgrade. */
+    override hashOf(command: string): number {
+      return super.hashOf(splitCommand(command)?.json ?? command);
     }
 
     protected override get kept(): NodeLogOnDisk {

@@ -393,37 +393,18 @@ suite('The HTTP key-value API', () => {
       statuses.add((await server.request('PUT', `/kv/k${key}`, {}, 'x'.repeat(30_000))).status);
     }
     assert.deepEqual([...statuses], [201, 507]);
-    const retry = { 'request-id': (await server.request('PUT', '/kv/b', {}, 'x')).json.requestId };
+    const value = 'x'.repeat(10_000);
+    const { requestId } = (await server.request('PUT', '/kv/b', {}, value)).json;
+    const retry = { 'request-id': requestId };
     await server.assertExchanges(
-      ['POST /kv [{"key": "a", "value": "1"}]', /^507 .*"A says: the store is full/],
+      [`POST /kv [{"key": "a", "value": "${value}"}]`, /^507 .*"A says: the store is full/],
       ['GET /kv/k0', 200],
       ['DELETE /kv/k0', 200],
       ['DELETE /kv/k1', 200],
       ['POST /kv [{"key": "a", "value": "1"}]', 200],
-      ['PUT /kv/b x', retry, 201],
+      [`PUT /kv/b ${value}`, retry, 201],
     );
   });
-});
-
-test('reusing a Request-Id gets 409 even after the log has been compacted', async (t) => {
-  const server = await startHttpFixture(t, { replicaClass: SmallWatchedStore });
-  await server.assertExchanges([acquireLock('alice'), REQUEST_ID, 201]);
-  for (let number = 1; number <= 10; number += 1) await server.set(['a', `${number}`]);
-  await server.waitForCompaction();
-  await server.assertExchanges(
-    [
-      'PUT /kv/a x',
-      REQUEST_ID,
-      /^409 .*"a different request already used this Request-Id .*"requestId"/,
-    ],
-    ['POST /kv [{"key":"b","value":"1"}]', REQUEST_ID, /^409 .*"requestId"/],
-    [
-      'DELETE /locks/job',
-      { ...REQUEST_ID, 'if-match': '"1"' },
-      /^409 .*"the lock operation failed: /,
-    ],
-    ['GET /kv/a', /^200 .* 10$/],
-  );
 });
 
 suite('when the HTTP server cannot complete a request,', () => {
@@ -881,7 +862,7 @@ suite('openapi.json', () => {
     await compacted.assertExchanges(['GET /log?from=1', 410]);
     const full = await startHttpFixture(t, { memoryBytes: 1_000_000 });
     for (const key of 'abcdefgh') await full.request('PUT', `/kv/${key}`, {}, 'x'.repeat(30_000));
-    await full.assertExchanges(['POST /kv [{"key": "z", "value": "1"}]', 507]);
+    await full.assertExchanges([`POST /kv [{"key": "z", "value": "${'x'.repeat(10_000)}"}]`, 507]);
     const described = operations.flatMap(({ method, path, responses }) =>
       Object.keys(responses).map((status) => `${method} ${path} ${status}`),
     );

@@ -522,6 +522,10 @@ class SkippingStore extends SmallWatchedStore {
 class SplittingStore extends Store(
   ClientAnswers(Rejoin(UpdateQueue(BackoffResolution(LogReplica)))),
 ) {
+  protected override createMachine() {
+    return Object.assign(super.createMachine(), { knows: () => true });
+  }
+
   override submit(value: string): void {
     this.enqueue({ update: value, id: this.newLinkId() });
     this.pursue();

@@ -11,6 +11,8 @@ export class StoreStateChecker {
   readonly #digests = new RecentMap<number, string>(MAX_INSTANCES);
   /** The answers to the commands of each instance, as the first server reported them. */
   readonly #answers = new RecentMap<number, string>(MAX_INSTANCES);
+  /** The lowest instance with a digest. A restored store starts far beyond instance 1. */
+  #firstInstance = Number.POSITIVE_INFINITY;
 
   /** Compares a server's answers and state with the others'. Returns the difference, or null. */
   checkApply({ instanceNumber, digest, answers }: EventOf<'apply'>): string | null {
@@ -33,7 +35,8 @@ export class StoreStateChecker {
     const { instanceNumber, digest } = event;
     if (digest === null || event.what === 'reading') return null;
     // An instance without commands does not change the state, so search back for the last digest.
-    const earliest = hasAllEvents && !this.#digests.hasEvicted ? 2 : instanceNumber;
+    const earliest =
+      hasAllEvents && !this.#digests.hasEvicted ? this.#firstInstance : instanceNumber;
     for (let candidate = instanceNumber; candidate >= earliest; candidate -= 1) {
       if (!this.#digests.has(candidate)) continue;
       const difference = this.#checkDigest(candidate, digest);
@@ -49,6 +52,7 @@ export class StoreStateChecker {
   #checkDigest(instanceNumber: number, digest: string): string | null {
     const expected = this.#digests.get(instanceNumber) ?? digest;
     this.#digests.set(instanceNumber, expected);
+    this.#firstInstance = Math.min(this.#firstInstance, instanceNumber);
     if (expected === digest) return null;
     const subject = `this server's state before instance ${instanceNumber}`;
     return `${subject} differs from the state that a server had there earlier`;
