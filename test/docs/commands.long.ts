@@ -43,9 +43,9 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   [`node inspect src/programs/small-server/server.ts C ${SMALL_CLUSTER_FLAGS}`]:
     'it is interactive, and needs Node 22.18',
   // `run-server.long.ts` and `examples.long.ts` test the layers that the reader adds for these.
-  'node --import tsx client.ts A HELLO --wait': 'it needs an edit of server.ts',
-  'node --import tsx client.ts A plum --wait': 'it needs an edit of server.ts',
-  'node --import tsx client.ts B pear --wait': 'it needs an edit of server.ts',
+  'node --import tsx client.ts A HELLO': 'it needs an edit of server.ts',
+  'node --import tsx client.ts A plum': 'it needs an edit of server.ts',
+  'node --import tsx client.ts B pear': 'it needs an edit of server.ts',
   'git checkout server.ts': 'it needs the history',
   'git checkout server.ts src/learn/simulation/my-layer.ts': 'it needs the history',
   // `package.long.ts` runs these on free ports.
@@ -56,7 +56,7 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   // `containers.long.ts` covers these without a container engine.
   'sudo chown 1000 ~/containers.key': 'it needs root',
   'docker compose up --build --detach': 'it needs a container engine',
-  [`docker compose exec a node --import tsx client.ts A hello --wait ${CONTAINER_FLAGS}`]:
+  [`docker compose exec a node --import tsx client.ts A hello ${CONTAINER_FLAGS}`]:
     'it needs a container engine',
   'docker compose logs --follow': 'it needs a container engine',
 };

@@ -344,7 +344,7 @@ suite('The installed npm package', () => {
     const [output] = await withDeadline('the server to start', once(server.stdout, 'data'));
     assert.match(`${output}`, /^server A listens on .* and keeps .*paxos-app-.*state\/A\.json\n/);
     const client = ['multi-paxos', 'client', 'A', '--cluster', 'one.json'];
-    assert.match(await run('npx', ...client, 'hello', '--wait'), /^chosen in instance 1, /);
+    assert.match(await run('npx', ...client, 'hello'), /^chosen in instance 1, /);
     server.kill('SIGINT');
     assert.deepEqual(await withDeadline('the server to exit', once(server, 'close')), [0, null]);
     assert.ok(existsSync(join(appDirectory, 'state', 'A.json')));
@@ -374,7 +374,7 @@ suite('The installed npm package', () => {
     const server = spawn(COMMAND, ['server', 'A', ...flags], options);
     t.after(() => server.kill('SIGKILL'));
     await withDeadline('the server to start', once(server.stdout, 'data'));
-    const client = ['client', 'A', 'set a b', '--wait', '--cluster', 'store.json'];
+    const client = ['client', 'A', 'set a b', '--cluster', 'store.json'];
     await promisify(execFile)(COMMAND, client, options);
     const response = await fetch(`http://${LOOPBACK}:${httpPort}/openapi.json`);
     assert.match(await response.text(), /"openapi"/);

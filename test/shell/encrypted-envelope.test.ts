@@ -350,7 +350,7 @@ suite('A shared key', () => {
     const cluster = await startCluster(t, { flags: [...key, '--duplicate', '1'] });
     const restarted = [cluster.server('A'), cluster.server('B')];
     for (const value of ['first', 'second']) {
-      assertPrints(await client(cluster, 'A', value, '--wait', ...key), /^chosen in instance /);
+      assertPrints(await client(cluster, 'A', value, ...key), /^chosen in instance /);
       await cluster.waitFor('agreement', () => cluster.agreesOn(value));
       await Promise.all(restarted.map((server) => server.kill()));
       await Promise.all(restarted.map((server) => server.start()));

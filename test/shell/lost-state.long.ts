@@ -33,7 +33,7 @@ function hasRecordedAllPeers({ stateDirectory, uids }: Cluster, uid: Uid): boole
 /** Runs the cluster until a value is chosen and all servers know each other, then kills it. */
 async function useOnce(cluster: Cluster, ...key: readonly string[]): Promise<void> {
   await cluster.start(...key);
-  const exit = await client(cluster, 'A', 'set color blue', '--wait', ...key);
+  const exit = await client(cluster, 'A', 'set color blue', ...key);
   assert.equal(exit.code, 0, exit.stderr);
   for (const uid of cluster.uids) {
     await cluster.waitFor(`${uid} to know the others`, () => hasRecordedAllPeers(cluster, uid));
@@ -83,10 +83,10 @@ test('a server that rejoined after losing its disk cannot start from the old dis
     'its answers',
     (event) => event.event === 'rejoin' && event.what === 'waiting',
   );
-  for (const value of ['one', 'two']) await client(cluster, 'A', value, '--wait');
+  for (const value of ['one', 'two']) await client(cluster, 'A', value);
   await b.waitForEvent('its vote', (event) => event.event === 'rejoin' && event.what === 'voting');
   await cluster.server('C').kill();
-  assert.equal((await client(cluster, 'A', 'three', '--wait')).code, 0, 'A counts the new B');
+  assert.equal((await client(cluster, 'A', 'three')).code, 0, 'A counts the new B');
 
   await b.kill();
   const { code, stderr } = await run('server.ts', ...b.commandLine('--state-dir', earlier));

@@ -21,7 +21,7 @@ import {
 const TIMEOUT = ['--timeout', `${TEST_TIMEOUT_MS}`];
 
 async function write(cluster: Cluster, { uid }: Server, value: string): Promise<void> {
-  assertPrints(await client(cluster, uid, value, '--wait', ...TIMEOUT), /^chosen/);
+  assertPrints(await client(cluster, uid, value, ...TIMEOUT), /^chosen/);
 }
 
 async function assertValue(cluster: Cluster, { uid }: Server, value: string): Promise<void> {

@@ -59,7 +59,7 @@ async function runCommands(t: TestContext, commands: readonly string[][]) {
 }
 
 async function set(cluster: Cluster, uid: Uid, value: string): Promise<string> {
-  const exit = await client(cluster, uid, value, '--wait', '--timeout', '120000');
+  const exit = await client(cluster, uid, value, '--timeout', '120000');
   assert.equal(exit.code, 0, exit.stderr);
   return exit.stdout;
 }

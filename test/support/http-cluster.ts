@@ -153,7 +153,7 @@ export async function assertWatchSurvivesFailover(t: TestContext, master: boolea
     const text = await (await http.requestWithRetry(uid, '/kv?prefix=from')).text();
     assert.match(text, /"fromA",.*"value":"A".*"fromB",.*"value":"B".*"fromC",.*"value":"C"/);
   }
-  const set = await client('A', 'set color "dark blue"', '--wait');
+  const set = await client('A', 'set color "dark blue"');
   const [, instance] = /chosen in instance ([0-9]+)/.exec(set.stdout) ?? [];
   const color = await http.requestWithRetry('B', '/kv/color');
   assert.deepEqual([color.headers.get('etag'), await color.text()], [`"${instance}"`, 'dark blue']);

@@ -70,7 +70,7 @@ function registerOf(cluster: Cluster, flags: readonly string[]) {
   return {
     async write(uid: string, value: string) {
       const text = isStore(flags) ? `set k ${value}` : value;
-      assertPrints(await client(cluster, uid, text, '--wait'), /answered by/);
+      assertPrints(await client(cluster, uid, text), /answered by/);
     },
     read: (uid: string, ...more: string[]) =>
       client(cluster, uid, '--read', ...(isStore(flags) ? ['get k'] : []), ...more),
@@ -85,7 +85,7 @@ suite('The founding', () => {
     await Promise.all([a.startAsTyped('--http', `${port}`), b.startAsTyped()]);
     await says(a, /A has no state yet, so it asks B and C to vouch/);
     await says(a, /A still waits: start C\..*--new-cluster/s);
-    const write = await client(cluster, 'A', 'set k v', '--wait', '--timeout', '3000');
+    const write = await client(cluster, 'A', 'set k v', '--timeout', '3000');
     assert.match(write.stderr, /I have no vote yet: I wait for C/);
     const read = await client(cluster, 'A', '--read', 'size', '--timeout', '6000');
     assert.match(
@@ -103,7 +103,7 @@ suite('The founding', () => {
     await Promise.all(cluster.servers.map(votes));
     await cluster.kill();
     await Promise.all([a.start(), b.start()]);
-    assertPrints(await client(cluster, 'A', 'set k v', '--wait'), /answered by/);
+    assertPrints(await client(cluster, 'A', 'set k v'), /answered by/);
   });
 
   test('needs only A and B on loopback with the default directory', async (t) => {
@@ -113,7 +113,7 @@ suite('The founding', () => {
         cwd: cluster.directory,
       });
     const [a, b] = [start('A'), start('B')];
-    assertPrints(await client(cluster, 'A', 'first', '--wait'), /answered by/);
+    assertPrints(await client(cluster, 'A', 'first'), /answered by/);
     await start('C').waitForOutput(/the wait is over/);
     for (const server of [a, b]) assert.match(server.stdout, /the wait is over/);
   });
@@ -126,7 +126,7 @@ suite('The founding', () => {
       for (const program of programs) program.signal('SIGKILL');
       await Promise.all(programs.map((program) => program.end()));
       await cluster.start();
-      assertPrints(await client(cluster, 'C', 'first', '--wait'), /answered by/);
+      assertPrints(await client(cluster, 'C', 'first'), /answered by/);
       assert.ok(cluster.servers.every(({ program }) => !program.hasEnded));
       await cluster.kill();
     }
@@ -245,11 +245,11 @@ test('a backup is a copy even if only changed files are put back, as by rsync', 
   const pathOf = (name: string) => join(cluster.stateDirectory, name);
   const describe = (name: string) =>
     [readFileSync(pathOf(name)), statSync(pathOf(name)).mtimeMs] as const;
-  assertPrints(await client(cluster, 'B', 'old', '--wait'), /answered by/);
+  assertPrints(await client(cluster, 'B', 'old'), /answered by/);
   await b.kill();
   const backup = filesOf(cluster, 'B').map((name) => [name, describe(name)] as const);
   await b.start();
-  assertPrints(await client(cluster, 'B', 'new', '--wait'), /answered by/);
+  assertPrints(await client(cluster, 'B', 'new'), /answered by/);
   await cluster.kill();
   for (const [name, old] of backup.filter(([name]) => existsSync(pathOf(name)))) {
     if (!isDeepStrictEqual(describe(name), old)) writeFileSync(pathOf(name), old[0]);
@@ -264,7 +264,7 @@ test('after a chmod under running servers, two of three can restart', async (t) 
     const { ctimeNs } = statSync(join(cluster.stateDirectory, `${uid}.stamp`), { bigint: true });
     return readRecord(cluster.stateDirectory, uid)?.stamp === `${ctimeNs}`;
   };
-  assertPrints(await client(cluster, 'A', 'first', '--wait'), /answered by/);
+  assertPrints(await client(cluster, 'A', 'first'), /answered by/);
   for (const uid of cluster.uids) chmodSync(join(cluster.stateDirectory, `${uid}.stamp`), 0o600);
   await cluster.waitFor('new stamps', () => cluster.uids.every(hasOwnStamp));
   await cluster.kill();
@@ -293,10 +293,10 @@ test('--moved lets a copy vote with a quorum, and the only member needs it', asy
   await cluster.kill();
   backUp(t, cluster, 'B')();
   await Promise.all([cluster.server('A').start(), cluster.server('B').start('--moved')]);
-  assertPrints(await client(cluster, 'B', 'first', '--wait'), /answered by/);
+  assertPrints(await client(cluster, 'B', 'first'), /answered by/);
 
   const lone = await startCluster(t, { uids: ['A'], flags: ['--members'] });
-  assertPrints(await client(lone, 'A', 'first', '--wait'), /answered by/);
+  assertPrints(await client(lone, 'A', 'first'), /answered by/);
   await lone.kill();
   backUp(t, lone, 'A')();
   const { stderr } = await run('server.ts', ...lone.server('A').commandLine());

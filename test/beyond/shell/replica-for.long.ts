@@ -123,7 +123,7 @@ suite('A server with the example mixin of the book', { concurrency: 2 }, () => {
       await server.start(...flags.map((flag) => (flag.startsWith('-') ? flag : ownAddress)));
       const start = await server.waitForEvent('start', ({ event }) => event === 'start');
       assert.ok(start.event === 'start' && start.layers.includes('NoShouting'));
-      const exit = await run('client.ts', 'A', 'HELLO', '--wait', '--cluster', cluster.clusterFile);
+      const exit = await run('client.ts', 'A', 'HELLO', '--cluster', cluster.clusterFile);
       assert.match(exit.stderr, /refused permanently: A says: no need to shout/);
     });
   }

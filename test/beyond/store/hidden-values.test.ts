@@ -66,7 +66,7 @@ for (const flags of [['--store'], ['--leaderless'], ['--store', '-v']]) {
     writeFileSync(keyFile, 'k'.repeat(32), { mode: 0o600 });
     const cluster = await prepareCluster(t, { flags: [...flags, '--key-file', keyFile] });
     await cluster.start();
-    await client(cluster, 'A', `set p ${SECRET}`, '--wait', '--key-file', keyFile);
+    await client(cluster, 'A', `set p ${SECRET}`, '--key-file', keyFile);
     await client(cluster, 'A', '--read', 'get p', '--key-file', keyFile);
     await cluster.server('A').program.waitForOutput(/found /);
     const output = cluster.servers.map(({ program }) => program.stdout).join('');

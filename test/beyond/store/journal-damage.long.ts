@@ -78,7 +78,7 @@ suite('A server with a journal', () => {
   test('refuses to start if its journal has lost a confirmed write', async (t) => {
     const cluster = await startCluster(t, { flags: ['--store'] });
     const write = async (uid: string, command: string) => {
-      const { code, stderr } = await client(cluster, uid, command, '--wait');
+      const { code, stderr } = await client(cluster, uid, command);
       assert.equal(code, 0, stderr);
     };
     await write('C', 'set color old');

@@ -26,7 +26,7 @@ const DONE = /^done as of instance [0-9]+, and a quorum/;
 
 test('--replace swaps a lost server C for a new server C2 in one step', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members', '--store'] });
-  assertPrints(await client(cluster, 'A', 'add visits 1', '--wait'), /^"1", chosen/);
+  assertPrints(await client(cluster, 'A', 'add visits 1'), /^"1", chosen/);
   await cluster.server('C').kill();
   const replacement = await startJoiningServer(t, cluster, 'C2', '--store');
   await waitUntilJoined(cluster, replacement);
@@ -45,7 +45,7 @@ test('--replace swaps a lost server C for a new server C2 in one step', async (t
   await watching.end();
   // C2 has a vote, so A and C2 are a quorum without B. The client discovers C2's address.
   await cluster.server('B').kill();
-  assertPrints(await client(cluster, 'C2', 'add visits 1', '--wait'), /^"2", chosen/);
+  assertPrints(await client(cluster, 'C2', 'add visits 1'), /^"2", chosen/);
   assertPrints(await client(cluster, 'C2', '--status'), /^server C2\n/);
 
   replacement.program.signal('SIGKILL');
@@ -56,7 +56,7 @@ test('--replace swaps a lost server C for a new server C2 in one step', async (t
   ]);
   t.after(() => restarted.signal('SIGKILL'));
   await cluster.waitFor('C2 to restart', () => restarted.stdout.includes('listens on'));
-  assertPrints(await client(cluster, 'A', 'add visits 1', '--wait'), /^"3", chosen/);
+  assertPrints(await client(cluster, 'A', 'add visits 1'), /^"3", chosen/);
 
   // A server that was removed while down finds out after its restart, and exits.
   await cluster.server('C').start();
@@ -69,7 +69,7 @@ test('a passive server learns chosen values, but cannot be made a voting member'
   const cluster = await startCluster(t, { uids: ['A'], flags: ['--members'] });
   const passive = await startJoiningServer(t, cluster, 'P', '--passive');
   await waitUntilJoined(cluster, passive);
-  assertPrints(await client(cluster, 'A', 'hello', '--wait'), /^chosen in instance [0-9]+/);
+  assertPrints(await client(cluster, 'A', 'hello'), /^chosen in instance [0-9]+/);
   assertPrints(await client(cluster, 'A', '--members'), /\n {2}P {5}passive/);
   assertRefused(
     await client(cluster, 'A', '--add', 'P'),

@@ -15,7 +15,7 @@ import {
 test('a cluster keeps working after a join, the removal of its master, and a crash', async (t) => {
   const flags = ['--store', '--members'];
   const cluster = await startCluster(t, { master: true, flags });
-  assertPrints(await client(cluster, 'A', 'add visits 1', '--wait'), /^"1", chosen/);
+  assertPrints(await client(cluster, 'A', 'add visits 1'), /^"1", chosen/);
   const joiner = await startJoiningServer(t, cluster, 'D', '--master', '--store');
   await cluster.waitFor('D to be a member', () => joiner.program.stdout.includes('listens on'));
   assertPrints(
@@ -51,7 +51,7 @@ test('a cluster keeps working after a join, the removal of its master, and a cra
   const [killed, survivor] = cluster.servers.filter((server) => server !== master);
   assert.ok(killed !== undefined && survivor !== undefined);
   await killed.kill();
-  assertPrints(await client(cluster, survivor.uid, 'add visits 1', '--wait'), /^"2", chosen/);
+  assertPrints(await client(cluster, survivor.uid, 'add visits 1'), /^"2", chosen/);
   assertPrints(
     await client(cluster, survivor.uid, '--members'),
     / {2}D {5}voting {3}127\.0\.0\.1:/,

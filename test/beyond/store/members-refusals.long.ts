@@ -73,7 +73,7 @@ test('a server that lost its disk can join again only if never a voter', async (
 test('a server with a state says that it ignores --join, also with --quiet', async (t) => {
   const cluster = await startCluster(t, { uids: ['A'], flags: ['--members'] });
   const other = await startCluster(t, { uids: ['D'], flags: ['--members'] });
-  assertPrints(await client(other, 'D', 'hello', '--wait'), /^chosen/);
+  assertPrints(await client(other, 'D', 'hello'), /^chosen/);
   await other.kill();
   const flags = ['-q', '--state-dir', other.stateDirectory];
   const { program } = await startJoiningServer(t, cluster, 'D', ...flags);

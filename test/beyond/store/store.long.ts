@@ -5,7 +5,7 @@ import { assertPrints, client, startCluster } from '../../support/processes.ts';
 
 test('a quorum read returns the latest value of a key in a cluster without a master', async (t) => {
   const cluster = await startCluster(t, { flags: ['--store'] });
-  assertPrints(await client(cluster, 'A', 'set color "dark blue"', '--wait'), /^"ok", chosen in /);
+  assertPrints(await client(cluster, 'A', 'set color "dark blue"'), /^"ok", chosen in /);
   const byQuorum = await client(cluster, 'C', '--read', '--quorum', 'get color');
   assertPrints(byQuorum, /^"dark blue", answered by [ABC]/);
 });
@@ -14,7 +14,7 @@ test('a store server that was killed catches up on the commands it missed', asyn
   const cluster = await startCluster(t, { flags: ['--store'] });
   await cluster.server('C').kill();
   for (const command of ['set color blue', 'add visits 1', 'add visits 1']) {
-    assertPrints(await client(cluster, 'A', command, '--wait'), /chosen in instance/);
+    assertPrints(await client(cluster, 'A', command), /chosen in instance/);
   }
   await cluster.server('C').start();
   await cluster.waitFor('three commands applied at C', () => {
@@ -27,7 +27,7 @@ test('a store server that is far behind installs a snapshot, as --status shows',
   const cluster = await startCluster(t, { flags: ['--store', '--keep-links', '3'] });
   await cluster.server('C').kill();
   for (let number = 1; number <= 7; number += 1) {
-    assertPrints(await client(cluster, 'A', `add visits ${number}`, '--wait'), /chosen in inst/);
+    assertPrints(await client(cluster, 'A', `add visits ${number}`), /chosen in inst/);
   }
   await cluster.server('C').start();
   await cluster.waitFor('the last command at C', () => {

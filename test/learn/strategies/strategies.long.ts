@@ -77,7 +77,7 @@ for (const name of ALTERNATIVES) {
         assert.ok(events.some((event) => event.event === 'start' && event.layers.includes(name)));
       }
       const set = async (uid: string, value: string) => {
-        const exit = await client(cluster, uid, value, '--wait', '--timeout', `${TEST_TIMEOUT_MS}`);
+        const exit = await client(cluster, uid, value, '--timeout', `${TEST_TIMEOUT_MS}`);
         assertPrints(exit, /chosen in instance/);
       };
       await Promise.all(cluster.uids.map((uid) => set(uid, `value of ${uid}`)));
