@@ -71,3 +71,6 @@ export interface Environment {
   /** Records an event in the trace. The environment itself traces sends, receives and saves. */
   trace(event: ReplicaEvent): void;
 }
+
+/** What a layer may use. Only the base class loads and saves. */
+export type LayerEnvironment = Omit<Environment, 'storage'>;

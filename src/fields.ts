@@ -54,11 +54,12 @@ export const isClusterName = isStringMatching(
 export const isValue = withExpectedText(
   `a Unicode string of at most ${MAX_VALUE_BYTES} bytes as JSON`,
   (value: unknown): value is string =>
-    typeof value === 'string' && !/\p{Surrogate}/u.test(value) && fitsValueLimit(value),
+    typeof value === 'string' && fitsValueLimit(value) && !/\p{Surrogate}/u.test(value),
 );
 
 /** One UTF-16 unit is 1 to 6 bytes of JSON, so most values need not be encoded to be measured. */
 function fitsValueLimit(value: string): boolean {
+  if (value.length > MAX_VALUE_BYTES) return false;
   return 2 + 6 * value.length <= MAX_VALUE_BYTES || encodedBytes(value) <= MAX_VALUE_BYTES;
 }
 
@@ -128,7 +129,7 @@ const isLatestUpdateIds = withExpectedText(
   isLinkIdByServer,
 );
 
-const isClientId = isStringMatching(/^[0-9a-f]{16}$/, 'a string of 16 lowercase hex digits');
+export const isClientId = isStringMatching(/^[0-9a-f]{16}$/, 'a string of 16 lowercase hex digits');
 const isRememberedRequest = isObjectOf({
   client: isClientId,
   number: isPositiveInteger,
@@ -152,7 +153,7 @@ export const isSaveCounts = withExpectedText(
 );
 
 /** The other fields of a state file: its owner, its cluster and the acceptor's state. */
-const STATE_SCHEMA = {
+export const STATE_SCHEMA = {
   uid: isUid,
   members: isListOf(isUid),
   instanceNumber: isLargePositiveInteger,

@@ -1,7 +1,10 @@
 /** The list behind `UpdateQueue`, and the limits on its size. There is no Paxos in this file. */
+
 import { type ClientLink, isUpdate, type Link } from './chain.ts';
+import { orMissing, validateFields } from './checks/shapes.ts';
 import type { Refusal } from './contracts.ts';
-import type { Environment } from './environment.ts';
+import type { LayerEnvironment } from './environment.ts';
+import { isRequestId, isValue } from './fields.ts';
 
 /** Maximum number of values and reads that wait in one server. Any more are refused. */
 export const MAX_WAITING = 10_000;
@@ -54,7 +57,7 @@ export class WaitingLinks {
   }
 
   /** Returns a refusal if the list has reached a limit, or else null. */
-  refusalIfFull(environment: Environment): Refusal | null {
+  refusalIfFull(environment: LayerEnvironment): Refusal | null {
     if (this.length < MAX_WAITING) return checkQueueMemory(this.#bytes, environment);
     return { why: `${MAX_WAITING} requests are already waiting`, master: null };
   }
@@ -73,8 +76,19 @@ export function bytesOf(link: Link): number {
 /** Returns a refusal if a queue of this many bytes is full, or else null. */
 export function checkQueueMemory(
   bytes: number,
-  { memoryBytes = Infinity }: Environment,
+  { memoryBytes = Infinity }: LayerEnvironment,
 ): Refusal | null {
   const maxBytes = Math.min(MAX_WAITING_BYTES, Math.floor(memoryBytes * MAX_MEMORY_SHARE));
   return bytes < maxBytes ? null : { why: `${maxBytes} bytes are already waiting`, master: null };
 }
+
+/**
+ * Refuses a value or request id that no server could load from its disk. `decodeDatagram` rejects
+ * them too, but a program with its own I/O may call a replica directly.
+ */
+export function refusalIfInvalid(value: string, requestId?: string): Refusal | null {
+  const why = validateFields({ value, requestId }, WRITE_SCHEMA, []);
+  return why === null ? null : { why, master: null, isFinal: true };
+}
+
+const WRITE_SCHEMA = { value: isValue, requestId: orMissing(isRequestId) };

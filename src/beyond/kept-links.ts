@@ -9,9 +9,8 @@ import type { LogOnDisk } from './store/log.ts';
 KEPT_LINK_FINDERS.push(findInLog, findInInstances);
 
 /**
- * Returns the links that the log has gained since the last save, one for each instance. Adds the
- * link before them, which a layer may have mutated since, and all links of a new block, which the
- * journal writes again.
+ * Returns the links that the log has gained since the last save, one for each instance. Adds
+ * all links of a new block, which the journal writes again.
  */
 function findInLog(state: ServerState, lastState: ServerState | null): Link[] {
   if (!isLog(state.kept)) return [];
@@ -19,7 +18,7 @@ function findInLog(state: ServerState, lastState: ServerState | null): Link[] {
   const lastBlock = isLog(lastState?.kept) ? lastState.kept.blocks.at(-1) : undefined;
   const newBlocks = blocks.slice(lastBlock === undefined ? 0 : blocks.lastIndexOf(lastBlock) + 1);
   const newCount = state.instanceNumber - (lastState?.instanceNumber ?? 1);
-  return [...newBlocks.flat(), ...links.slice(-(newCount + 1))];
+  return [...newBlocks.flat(), ...links.slice(Math.max(0, links.length - newCount))];
 }
 
 /** Returns the links of changed instances. A page or an instance that changes is a new object. */

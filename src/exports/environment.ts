@@ -3,6 +3,7 @@ export type {
   ClientAddress,
   Clock,
   Environment,
+  LayerEnvironment,
   Messenger,
   Storage,
   Timer,

@@ -153,7 +153,9 @@ suite('A program that runs a reader’s layer', () => {
     ] as const;
     for (const [program, members] of slips) {
       writeLayer(members);
-      assertWarns(await start(t, program).end(), ['the constructor of Mine has not passed']);
+      const { stdout, stderr } = await start(t, program).end();
+      assert.match(stdout + stderr, /the replica has no environment.*at new Mine/s);
+      assert.doesNotMatch(stderr, /super\.start/);
     }
   });
 

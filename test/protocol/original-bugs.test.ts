@@ -36,7 +36,10 @@ test('original bug 15: a peer message with an out-of-range number is rejected', 
 
 test('original bug 16: a replica constructor does not use its environment', () => {
   const throwingEnvironment = new Proxy({} as Environment, {
-    get: (_, name) => assert.fail(`a constructor used environment.${String(name)}`),
+    get: (_, name) => {
+      const fail = () => assert.fail(`a constructor used environment.${String(name)}`);
+      return name === 'random' || name === 'trace' ? fail : new Proxy({}, { get: fail });
+    },
   });
   for (const Replica of [ReplicatedValue, PlainReplica, MasterReplica]) {
     assert.equal(new Replica('A', ['A', 'B', 'C'], throwingEnvironment).instanceNumber, 1);

@@ -71,7 +71,7 @@ suite('UpdateQueue accepts', () => {
 
   test('values again after a full queue has been emptied', () => {
     const server = new Harness();
-    Object.assign(server.environment, { memoryBytes: 8_000 });
+    Object.assign(Reflect.get(server.replica, 'environment'), { memoryBytes: 8_000 });
     server.submit('x'.repeat(500), 'one too many');
     assert.equal(server.updateEvents('refused').length, 1);
     (server.replica as TestReplica).giveUpAll();

@@ -4,6 +4,7 @@
  *
  * The servers run in this process, on real files. They save the states of a simulated cluster.
  */
+
 import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -16,6 +17,7 @@ import { parseNodeOptions } from '../../src/beyond/shell/node-options.ts';
 import { readStateOnDisk } from '../../src/beyond/shell/state-on-disk.ts';
 import { MembersReplica, StoreReplica } from '../../src/beyond/store/replicas.ts';
 import { MAX_REMEMBERED_CLIENTS } from '../../src/chain.ts';
+import type { Environment, Storage } from '../../src/environment.ts';
 import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import { SmallLeaderlessReplica } from '../../src/learn/simulation/replicas.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
@@ -196,8 +198,13 @@ interface Kind {
 
 /** Loads a state of any kind, and saves only when the test tells it to. */
 class ScriptedReplica extends ReplicatedValue {
-  readonly storage = this.environment.storage;
+  readonly storage: Storage;
   loaded: unknown;
+
+  constructor(uid: string, uids: readonly string[], environment: Environment) {
+    super(uid, uids, environment);
+    this.storage = environment.storage;
+  }
 
   /** The server runs alone, but its states come from a cluster of three. */
   override get knownServers() {

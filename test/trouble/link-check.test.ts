@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { EMPTY_CHAIN } from '../../src/chain.ts';
 import { searchWithDeviations } from '../../src/learn/simulation/explorer/deviations.ts';
 import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
 import { measureFailoverMs } from '../../src/learn/simulation/lost-master.ts';
@@ -11,20 +10,11 @@ import { generateOutage, runOutage } from '../../src/learn/simulation/outage.ts'
 import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { run } from '../../src/learn/simulation/run.ts';
 import { executeStory } from '../../src/learn/simulation/story/story.ts';
-import { World } from '../../src/learn/simulation/world.ts';
 import { meanCost, SCENARIOS, type Scenario } from '../../src/learn/strategies/comparison.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
 import { BackoffResolution } from '../../src/resolution-strategy.ts';
-import { stateAfterDiskLoss } from '../../src/state.ts';
-import { LinkCheck } from '../../src/trouble/link-check.ts';
 import { transpileText } from '../lab/transpile.ts';
-import {
-  assertPrints,
-  client,
-  prepareCluster,
-  startProgram,
-  TEST_TIMEOUT_MS,
-} from '../support/processes.ts';
+import { prepareCluster, startProgram } from '../support/processes.ts';
 import { editServer } from '../support/sources.ts';
 
 /** Returns the source of a layer with these members. */
@@ -55,7 +45,7 @@ const changing = (hook: string, fields: string) => `${hook}(from, message) {
 const enqueuing = (fields: string) => `enqueue(link) { super.enqueue({ ...link, ${fields} }); }`;
 const proposing = (fields: string) =>
   `nextLink() { const link = super.nextLink(); return link && { ...link, ${fields} }; }`;
-const STAMP = /unknown field "stamp" in link/;
+const STAMP = /unknown field "stamp" in (?:link|acceptedValue)/;
 
 const SLIPS: readonly [what: string, cluster: string, members: string, problem: RegExp][] = [
   ['adds a field', 'A B C', enqueuing('stamp: 1'), STAMP],
@@ -89,37 +79,24 @@ const SLIPS: readonly [what: string, cluster: string, members: string, problem: 
     'changes a value that it learns',
     'A B C',
     changing('receiveAccepted', "update: '\\ud800'"),
-    /invalid chain\.currentValue: .*Unicode/,
+    /invalid currentValue: .*Unicode/,
   ],
   [
     'changes an id that it learns',
     'A B C',
     changing('receiveAccepted', "id: 'A-1'"),
-    /invalid chain\.latestUpdateIds/,
+    /invalid latestUpdateIds/,
   ],
   [
     'changes a request that it learns',
     'A B C',
     changing('receiveAccepted', "request: 'me-1-1'"),
-    /invalid chain\.requests/,
+    /invalid requests/,
   ],
   [
     'mutates a link in the log',
     'A of stores',
     'advanced(link) { link.stamp = 1; super.advanced(link); }',
-    STAMP,
-  ],
-  [
-    'mutates the previous link in the log',
-    'A of stores',
-    `advanced(link) {
-      if (this.previous) this.previous.stamp = 1;
-      else this.environment.clock.after(50, () => this.submit('set k w'));
-      this.previous = link;
-      super.advanced(link);
-    }
-    get keepLinks() { return 10000; }
-    get keepBytes() { return 1e9; }`,
     STAMP,
   ],
   [
@@ -147,7 +124,10 @@ const SLIPS: readonly [what: string, cluster: string, members: string, problem: 
 for (const [what, cluster, members, problem] of SLIPS) {
   test(`a simulated server stops, and says why, if a layer ${what}`, () => {
     const [failure = ''] = play(cluster, members).failures;
-    assert.match(failure, /^a layer has made an invalid link: .*; correct the layer/);
+    assert.match(
+      failure,
+      /^a layer has made (?:an invalid link|a state that .*): .*; correct the layer/,
+    );
     assert.match(failure, problem);
   });
 }
@@ -156,10 +136,6 @@ test('a simulated server goes on if no invalid link would reach its disk or its 
   const harmless = [
     enqueuing('remark: undefined'),
     changing('receiveAccepted', 'stamp: 1'),
-    `constructor(uid, uids, environment) {
-      const save = ({ lease, ...state }) => environment.storage.save(state);
-      super(uid, uids, { ...environment, storage: { ...environment.storage, save } });
-    }`,
     'get kept() { return { snapshot: {}, blocks: 1, instances: 2 }; }',
   ];
   for (const members of harmless) {
@@ -181,48 +157,19 @@ test('a simulated server saves the name of a server that a layer has since remov
   assert.deepEqual(play('A B C', members), { failures: [], isChosen: true });
 });
 
-test('a simulated server is not blamed for a link that a peer mutates after sending it', () => {
-  const members = 'advanced(link) { if (link) link.stamp = 1; super.advanced(link); }';
-  const story = `cluster A B C; start A B C; deliver all; submit A x; deliver A->B prepare;
-    deliver B->A promise; deliver A->B accept; deliver B->A accepted; deliver A->C accept`;
-  const Layer = new Function(`return ${layerWith(members)}`)();
-  assert.deepEqual(executeStory(story.replaceAll(/;\s+/g, '\n\n'), Layer).violations, []);
-});
-
-test('a story blames no layer for a value that real servers would reject', () => {
-  const expected = { failures: [], isChosen: true };
+test('a story refuses a value that real servers would reject, and stops no server', () => {
+  const expected = { failures: [], isChosen: false };
   assert.deepEqual(play('A B C', '', 'half an emoji: \\ud83c'), expected);
   assert.deepEqual(play('A B C', '', 'x'.repeat(40_000)), expected);
 });
 
 test('a story blames no layer for a cluster file that a real server would reject', () => {
-  for (const setup of [
-    'cluster A B C; start A B C of the cluster A B; submit C x',
-    'cluster A B C0; start A B C0; submit C0 x',
-  ]) {
-    const story = `${setup}; deliver all; wait 200`;
-    const { events } = executeStory(story.replaceAll('; ', '\n\n'));
-    assert.deepEqual(
-      events.filter(({ event }) => event === 'fail'),
-      [],
-    );
-    assert.ok(events.some(({ event }) => event === 'chosen'));
+  for (const [story, problem] of [
+    ['cluster A B C\nstart C of the cluster A B', /C is not in its own list/],
+    ['cluster A B C0\nstart A', /invalid server name "C0"/],
+  ] as const) {
+    assert.match(executeStory(story).text.replaceAll(/\s+/g, ' '), problem);
   }
-});
-
-test('a world that a program drives by hand takes any link', () => {
-  const wrong = (_: number, why: string) => assert.fail(why);
-  const uids = ['A', 'B', 'C'];
-  const world = new World({ uids, replicaClass: PlainReplica, seed: 1, trace() {}, wrong });
-  for (const uid of uids) world.machine(uid).start();
-  const proposal = {
-    proposalId: { number: 2, uid: 'B' },
-    proposalValue: { update: 'x', id: 'B-1' },
-  };
-  const message = { type: 'accept', instanceNumber: 1, ...proposal } as const;
-  for (const to of ['A', 'C']) world.deliver({ from: 'B', to, seq: 1, cluster: 'A B C', message });
-  world.runUntil(3_000);
-  assert.equal(world.machine('A').replica?.chain.currentValue, 'x');
 });
 
 test('each tool that runs a layer checks its links', () => {
@@ -235,7 +182,7 @@ test('each tool that runs a layer checks its links', () => {
     runOutage(generateOutage({}, 1, 3), {}, replicaClass),
     searchWithDeviations({ ...scenario, askedFirst: [['A', 'x']] }, 0, 1),
   ]) {
-    assert.match(JSON.stringify(result), /a layer has made an invalid link/);
+    assert.match(JSON.stringify(result), /a layer has made a state that cannot be loaded/);
   }
   assert.throws(() => measureFailoverMs('it is killed', 3, 1, Layer(MasterReplica)), STAMP);
   const Resolution = Layer(BackoffResolution(ReplicatedValue));
@@ -245,41 +192,24 @@ test('each tool that runs a layer checks its links', () => {
 const SAVES_OWN_STATE = 'storage.save({ ...storage.load(), boots: 1 });';
 const starting = (code: string) =>
   `start() { super.start(); const { storage } = this.environment; ${code} }`;
-const INCOMPLETE = /a layer has made a state without the field \w+; if it calls .*`kept`/;
+const NO_STORAGE = /a layer cannot use the storage: use the hooks `kept` and `restore`/;
 
-test('a simulated server speaks of no link if a layer saves a state of its own', () => {
-  for (const code of [
-    SAVES_OWN_STATE,
-    'storage.save({ ...this.acceptorState, boots: 1 });',
-    'storage.save({ ...this.acceptorState, currentValue: null });',
-    'storage.save({ ...this.acceptorState, kept: { boots: 1 }, boots: 1 });',
-    'storage.save({ ...this.acceptorState, votesFrom: 1, kept: { boots: 1 } });',
-    `const { uid, uids: members, instanceNumber, votesFrom, acceptorState: votes } = this;
-    storage.save({ uid, members, instanceNumber, votesFrom, currentValue: null, ...votes, n: 1 });`,
-    'storage.save(1);',
-  ]) {
+test('a simulated server stops if a layer uses the storage', () => {
+  for (const code of ['storage.load();', 'storage.save({ boots: 1 });']) {
     const { failures, isChosen } = play('A B C', starting(code));
-    assert.match(failures[0] ?? '', INCOMPLETE);
+    assert.match(failures[0] ?? '', NO_STORAGE);
     assert.equal(isChosen, false);
   }
 });
 
-test('LinkCheck accepts a state of which a layer packs several fields into one', () => {
-  for (const names of [
-    ['requests', 'votesFrom'],
-    ['forgottenUpTo', 'kept'],
-    Object.keys(EMPTY_CHAIN),
-  ]) {
-    const check = new LinkCheck(['A'], () => ['A']);
-    const state = { ...stateAfterDiskLoss('A', ['A']), kept: undefined, packed: '…' };
-    for (const name of names) Reflect.deleteProperty(state, name);
-    assert.doesNotThrow(() => check.checkState(state), `${names}`);
-  }
+test('a simulated server stops at the save that would lose a part of `kept`', () => {
+  const [failure = ''] = play('A B C', 'get kept() { return { seen: new Map() }; }').failures;
+  assert.match(failure, /kept\.seen is an instance of Map/);
 });
 
 test('a simulated server names the field that a layer has removed from the chain', () => {
   const members = 'enter(number, { lease, ...chain }, link) { super.enter(number, chain, link); }';
-  assert.match(play('A B C', members).failures[0] ?? '', /without the field lease;/);
+  assert.match(play('A B C', members).failures[0] ?? '', /lease is missing/);
 });
 
 test('a real server does not blame its file if a layer saves a state of its own', async (t) => {
@@ -289,37 +219,8 @@ test('a real server does not blame its file if a layer saves a state of its own'
   await transpileText(editServer('UpdateQueue', layer), file);
   const { code, stderr } = await startProgram(t, file, cluster.server('A').commandLine()).end();
   assert.equal(code, 1);
-  assert.match(stderr, INCOMPLETE);
+  assert.match(stderr, NO_STORAGE);
   assert.doesNotMatch(stderr, /invalid link|state file|--rejoin|start over/);
-});
-
-const RENAMES_REQUESTS = `constructor(uid, uids, environment) {
-  const save = ({ requests, ...state }) => environment.storage.save({ ...state, packed: requests });
-  const load = () => {
-    const { packed, ...state } = environment.storage.load() ?? {};
-    return packed ? { ...state, requests: packed } : null;
-  };
-  const { clock, messenger } = environment;
-  super(uid, uids, { clock, messenger, storage: { save, load }, random: Math.random, trace() {} });
-}`;
-
-test('a real server keeps its value if a layer saves `requests` under another name', async (t) => {
-  const cluster = await prepareCluster(t, { uids: ['A'] });
-  const file = join(cluster.directory, 'server.mjs');
-  const layer = `(Base) => (${layerWith(RENAMES_REQUESTS)})(Original(Base))`;
-  await transpileText(editServer('UpdateQueue', layer), file);
-  // The event of a save needs the whole chain, so this server must neither print nor trace.
-  const args = ['A', '-q', '--cluster', cluster.clusterFile, '--state-dir', cluster.stateDirectory];
-  for (const [request, answer] of [
-    [['hello', '--wait'], /^chosen in instance 1/],
-    [['--read'], /^"hello" is the value/],
-  ] as const) {
-    const server = startProgram(t, file, args);
-    const answered = client(cluster, 'A', ...request, '--timeout', `${TEST_TIMEOUT_MS}`);
-    assertPrints(await Promise.race([answered, server.exited]), answer);
-    server.signal('SIGKILL');
-    await server.end();
-  }
 });
 
 const MUTATES_ACCEPT = `receiveAccept(from, message) {
@@ -331,7 +232,7 @@ const REAL_SLIPS: readonly [uids: string[], flags: string[], members: string, pr
     ['A'],
     ['--journal'],
     changing('receiveAccept', "update: '\\ud83c'"),
-    /link\.update: expected a Unicode/,
+    /acceptedValue\.update: expected a Unicode/,
   ],
   [['A', 'B'], [], MUTATES_ACCEPT, STAMP],
   [['A'], [], enqueuing('update: 5'), /link\.update: .* got 5/],
@@ -350,7 +251,7 @@ for (const [uids, flags, members, problem] of REAL_SLIPS) {
     await cluster.propose(members === MUTATES_ACCEPT ? 'B' : 'A', 'hello');
     const { code, stderr } = await server.program.end();
     assert.equal(code, 1);
-    assert.match(stderr, /^error: server A stops: a layer has made an invalid link: .*\n$/);
+    assert.match(stderr, /^error: server A stops: a layer has made .*\n$/);
     assert.match(stderr, problem);
 
     await cluster.kill();

@@ -27,7 +27,6 @@ const ADVICE = {
     'The real clock does not follow simulated time, so the result may be wrong. ' +
     'Use this.environment.clock.now() or wallNow().',
   randomness: 'That ignores the seed, so each run may differ. Use this.environment.random().',
-  'lost arguments': 'Remove the constructor, and use #private fields or start() instead.',
   'missed start': 'The layers below it have not started. Call super.start() first.',
 };
 export type Slip = keyof typeof ADVICE;
@@ -104,15 +103,9 @@ function onPromise(): void {
 
 /** Names the layers that may have kept the base class from loading the state. */
 function warnOfMissedStart(replica: object): void {
-  const hasEnvironment = Reflect.get(replica, 'environment')?.storage !== undefined;
-  const suspects = namesOfLayers(replica, hasEnvironment ? mayMissStart : hasConstructor);
-  if (suspects.length === 0) return;
-  const owners = suspects.join(' or ');
-  if (hasEnvironment) {
+  const owners = namesOfLayers(replica, mayMissStart).join(' or ');
+  if (owners !== '')
     warn('missed start', `the method start of ${owners} has not called super.start()`);
-  } else {
-    warn('lost arguments', `the constructor of ${owners} has not passed its arguments to super`);
-  }
 }
 
 /** Returns the names of the layers whose prototypes match. Also tests the replica's own fields. */
@@ -130,11 +123,6 @@ function namesOfLayers(replica: object, matches: (layer: object) => boolean): st
 function mayMissStart(layer: object): boolean {
   const start: unknown = Object.getOwnPropertyDescriptor(layer, 'start')?.value;
   return start !== undefined && !/^[^{]*\{\s*super\.start\(\)/.test(String(start));
-}
-
-/** Tests whether a layer declares a constructor. Only a constructor can call `super(…)`. */
-function hasConstructor(layer: object): boolean {
-  return Object.hasOwn(layer, 'constructor') && /\bsuper\s*\(/.test(String(layer.constructor));
 }
 
 /** Exits on an uncaught error, unless it is a fault that the simulator injected outside a turn. */

@@ -34,7 +34,7 @@ class Replica extends HeartbeatStoreReplica {
   }
 
   saveNow(): void {
-    this.environment.storage.save({ ...FRESH_STATE, uid: this.uid, members: this.uids });
+    this.save();
   }
 }
 
