@@ -5,10 +5,16 @@
  * Frozen objects are remembered. A new state usually shares most of its objects with the previous
  * one, and only the new objects are checked, copied and hashed.
  */
-import { FNV_OFFSET, mixNumber, mixText } from '../../digest.ts';
 
-/** Deeper data could overflow the stack on one node and not on another. This also ends cycles. */
-const MAX_DEPTH = 100;
+import {
+  checkDepth,
+  checkJsonContainer,
+  isJsonPrimitive,
+  type JsonContainer,
+  type Path,
+} from '../../checks/json-data.ts';
+import { FNV_OFFSET, mixNumber, mixText } from '../../digest.ts';
+import { createHiddenField } from './hidden-field.ts';
 
 export interface FrozenJson {
   readonly value: unknown;
@@ -20,22 +26,30 @@ export interface FrozenJson {
   readonly depth: number;
 }
 
-/** The name of a value, and the keys that lead to a part of it. */
-export type Path = (string | number)[];
+/** The error for a value whose `length` would exceed the limit. */
+export class TooLongError extends RangeError {}
 
-const frozenObjects = new WeakMap<object, FrozenJson>();
+const frozenObjects = createHiddenField<FrozenJson>();
 
 /**
  * Returns a frozen copy. Like JSON, it omits properties that are `undefined`, and turns -0 into 0.
  * Throws a `TypeError`, whose message starts with `name`, for anything else that JSON would change.
+ * Throws a `TooLongError` as soon as the copy exceeds `maxLength`, and leaves the rest unread.
  */
-export function freezeJson(value: unknown, name: string): FrozenJson {
-  return freeze(value, [name]);
+export function freezeJson(value: unknown, name: string, maxLength = Infinity): FrozenJson {
+  try {
+    return freeze(value, [name], maxLength);
+  } catch (error) {
+    if (error instanceof TooLongError) {
+      throw new TooLongError(`${name} would exceed ${maxLength} characters of JSON`);
+    }
+    throw error;
+  }
 }
 
 /** Whether `freezeJson` has made this object. */
 export function isFrozenJson(value: object): boolean {
-  return frozenObjects.has(value);
+  return frozenObjects.get(value) !== undefined;
 }
 
 /** Formats a hash as a digest: eight hexadecimal digits. */
@@ -43,37 +57,39 @@ export function formatHash(hash: number): string {
   return hash.toString(16).padStart(8, '0');
 }
 
-function freeze(value: unknown, path: Path): FrozenJson {
-  if (typeof value === 'string') return primitive(value, `"${value}"`);
-  if (value === null || typeof value === 'boolean' || Number.isFinite(value)) {
-    return primitive(value === 0 ? 0 : value, `${value}`);
+/** `room` is the length that the value may have. */
+function freeze(value: unknown, path: Path, room: number): FrozenJson {
+  if (isJsonPrimitive(value)) {
+    const text = typeof value === 'string' ? `"${value}"` : `${value}`;
+    if (text.length > room) throw new TooLongError();
+    const hash = mixText(FNV_OFFSET, text);
+    return { value: value === 0 ? 0 : value, hash, length: text.length, depth: 0 };
   }
-  if (typeof value !== 'object') {
-    const isPrintable = typeof value === 'number' || value === undefined;
-    throw notJson(path, isPrintable ? `${value}` : `a ${typeof value}`);
-  }
-  const frozen = frozenObjects.get(value) ?? (path.length > MAX_DEPTH ? null : copy(value, path));
-  if (frozen !== null && path.length - 1 + frozen.depth <= MAX_DEPTH) return frozen;
-  throw new TypeError(`${path[0]} has a cycle, or more than ${MAX_DEPTH} levels`);
-}
-
-function primitive(value: unknown, text: string): FrozenJson {
-  return { value, hash: mixText(FNV_OFFSET, text), length: text.length, depth: 0 };
-}
-
-function copy(source: object, path: Path): FrozenJson {
-  const frozen = Array.isArray(source) ? copyArray(source, path) : copyObject(source, path);
-  frozenObjects.set(Object.freeze(frozen.value as object), frozen);
+  const known = typeof value === 'object' ? frozenObjects.get(value) : undefined;
+  const frozen = known ?? copy(value, path, room);
+  checkDepth(path, frozen.depth);
+  if (frozen.length > room) throw new TooLongError();
   return frozen;
 }
 
-function copyArray(source: readonly unknown[], path: Path): FrozenJson {
+function copy(source: unknown, path: Path, room: number): FrozenJson {
+  checkJsonContainer(source, path);
+  checkDepth(path, 1);
+  const frozen = Array.isArray(source)
+    ? copyArray(source, path, room)
+    : copyObject(source, path, room);
+  frozenObjects.add(frozen.value as object, frozen);
+  Object.freeze(frozen.value);
+  return frozen;
+}
+
+function copyArray(source: readonly unknown[], path: Path, room: number): FrozenJson {
   const value: unknown[] = [];
   let hash = mixText(FNV_OFFSET, '[]');
   let length = 1;
   let depth = 0;
   for (let index = 0; index < source.length; index += 1) {
-    const child = freezeChild(source[index], path, index);
+    const child = freezeChild(source[index], path, index, room - length);
     value.push(child.value);
     hash = mixNumber(mixText(hash, ''), child.hash);
     length += child.length + 1;
@@ -82,8 +98,7 @@ function copyArray(source: readonly unknown[], path: Path): FrozenJson {
   return { value, hash, length, depth: depth + 1 };
 }
 
-function copyObject(source: object, path: Path): FrozenJson {
-  if (!isPlainObject(source)) throw notJson(path, `an instance of ${source.constructor?.name}`);
+function copyObject(source: JsonContainer, path: Path, room: number): FrozenJson {
   const value: Record<string, unknown> = {};
   let hash = mixText(FNV_OFFSET, '{}');
   let length = 1;
@@ -91,11 +106,11 @@ function copyObject(source: object, path: Path): FrozenJson {
   for (const key of Object.keys(source)) {
     const original = source[key];
     if (original === undefined) continue;
-    const child = freezeChild(original, path, key);
+    const label = `"${key}":`;
+    const child = freezeChild(original, path, key, room - length - label.length);
     // An assignment fails for `__proto__`, and for the names of a frozen prototype.
     if (key in value) Object.defineProperty(value, key, { value: child.value, enumerable: true });
     else value[key] = child.value;
-    const label = `"${key}":`;
     hash = mixNumber(mixText(hash, label), child.hash);
     length += label.length + child.length + 1;
     depth = Math.max(depth, child.depth);
@@ -103,19 +118,9 @@ function copyObject(source: object, path: Path): FrozenJson {
   return { value, hash, length, depth: depth + 1 };
 }
 
-function freezeChild(value: unknown, path: Path, key: string | number): FrozenJson {
+function freezeChild(value: unknown, path: Path, key: string | number, room: number): FrozenJson {
   path.push(key);
-  const frozen = freeze(value, path);
+  const frozen = freeze(value, path, room);
   path.pop();
   return frozen;
-}
-
-/** Does not compare with `Object.prototype`, because some test runners have several of those. */
-function isPlainObject(value: object): value is Record<string, unknown> {
-  const prototype = Object.getPrototypeOf(value);
-  return prototype === null || Object.getPrototypeOf(prototype) === null;
-}
-
-function notJson(path: Path, what: string): TypeError {
-  return new TypeError(`${path.join('.')} is ${what}, which JSON cannot hold`);
 }

@@ -5,7 +5,8 @@
  *
  * Like freezing, the search costs time only for the objects that a command replaces.
  */
-import { isFrozenJson, type Path } from './frozen-json.ts';
+import type { Path } from '../../checks/json-data.ts';
+import { isFrozenJson } from './frozen-json.ts';
 
 /** The kinds of loss. Each text continues a sentence that begins with the path of the part. */
 const LOSSES = {

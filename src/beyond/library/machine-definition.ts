@@ -3,9 +3,15 @@ import { excerpt } from '../../checks/mismatch.ts';
 import { isRecord } from '../../checks/shapes.ts';
 import { isPositiveInteger, isValue, MAX_VALUE_BYTES } from '../../fields.ts';
 import { NodeError } from './api.ts';
-import { type FrozenJson, formatHash, freezeJson } from './frozen-json.ts';
+import { type FrozenJson, formatHash, freezeJson, TooLongError } from './frozen-json.ts';
 
 const MACHINE_FIELDS = ['name', 'version', 'initial', 'apply'];
+
+/**
+ * The limit on the JSON text of a state or result. Unlike the store's memory budget, it is the same
+ * on every node, so all nodes reject the same commands.
+ */
+export const MAX_STATE_LENGTH = 16_000_000;
 
 /** The value with which a node reads. It goes through the chain, and changes nothing. */
 export const READ = 'read';
@@ -40,7 +46,7 @@ export function defineMachine(machine: unknown): MachineDefinition {
   if (typeof name !== 'string') throw invalid('machine.name must be a string');
   if (!isPositiveInteger(version)) throw invalid('machine.version must be an integer from 1 up');
   try {
-    const initial = freezeJson(machine['initial'], 'machine.initial');
+    const initial = freezeJson(machine['initial'], 'machine.initial', MAX_STATE_LENGTH);
     const id = formatHash(freezeJson([name, initial.value], 'machine.initial').hash);
     return { id, version, initial, apply: machine['apply'].bind(machine) };
   } catch (error) {
@@ -56,24 +62,45 @@ export function checkOptionNames(options: object, names: readonly string[], path
   throw new NodeError('INVALID_OPTIONS', why);
 }
 
+/** The parts of a command in the chain. */
+export interface EncodedCommand {
+  readonly version: number;
+  /**
+   * Whether the nodes must look for a mutation by `apply`. The proposer decides that, so that all
+   * nodes agree on the outcome, also in a replay.
+   */
+  readonly checksMutation: boolean;
+  readonly json: string;
+}
+
 /**
- * Encodes a command as the machine's version, a space and JSON: `1 {"seat":"12A"}`. The format is
- * stored, and cannot change. Throws `INVALID_COMMAND`.
+ * Encodes a command as the machine's version, `!` if `checksMutation`, a space and JSON:
+ * `1 {"seat":"12A"}`. The format is stored, and cannot change. Throws `INVALID_COMMAND`.
  */
-export function encodeCommand(command: unknown, version: number): string {
+export function encodeCommand(command: unknown, version: number, checksMutation = false): string {
   try {
-    const line = `${version} ${JSON.stringify(freezeJson(command, 'command').value)}`;
+    const json = JSON.stringify(freezeJson(command, 'command', MAX_VALUE_BYTES).value);
+    const line = `${version}${checksMutation ? '!' : ''} ${json}`;
     if (isValue(line)) return line;
-    throw new RangeError(`the command is too large: the limit is ${MAX_VALUE_BYTES} bytes`);
+    throw new TooLongError();
   } catch (error) {
-    throw new NodeError('INVALID_COMMAND', messageOf(error));
+    const tooLarge = `the command is too large: the limit is ${MAX_VALUE_BYTES} bytes`;
+    throw new NodeError(
+      'INVALID_COMMAND',
+      error instanceof TooLongError ? tooLarge : messageOf(error),
+    );
   }
 }
 
 /** Splits an encoded command. Returns null for any other value, such as `READ`. */
-export function splitCommand(line: string): { version: number; json: string } | null {
-  const prefix = /^[1-9][0-9]* /.exec(line)?.[0];
-  return prefix === undefined ? null : { version: Number(prefix), json: line.slice(prefix.length) };
+export function splitCommand(line: string): EncodedCommand | null {
+  const [prefix, version, mark] = /^([1-9][0-9]*)(!?) /.exec(line) ?? [];
+  if (prefix === undefined) return null;
+  return {
+    version: Number(version),
+    checksMutation: mark === '!',
+    json: line.slice(prefix.length),
+  };
 }
 
 /** Whether a user's function has returned a promise. */

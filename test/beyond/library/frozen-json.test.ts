@@ -2,6 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { freezeJson } from '../../../src/beyond/library/frozen-json.ts';
+import {
+  defineMachine,
+  encodeCommand,
+  MAX_STATE_LENGTH,
+} from '../../../src/beyond/library/machine-definition.ts';
 
 test('freezeJson gives the same value and hash before and after a trip through JSON text', () => {
   const property = fc.property(fc.jsonValue({ stringUnit: 'binary' }), (value) => {
@@ -59,4 +64,33 @@ test('freezeJson keeps a key that is read-only in Object.prototype', () => {
   } finally {
     Object.defineProperty(Object.prototype, 'valueOf', { writable: true });
   }
+});
+
+test('freezeJson accepts a value of exactly the maximum length, and no longer one', () => {
+  const property = fc.property(fc.jsonValue(), (value) => {
+    const { length, value: frozen } = freezeJson(value, 'state');
+    for (const same of [value, frozen]) {
+      assert.equal(freezeJson(same, 'state', length).length, length);
+      assert.throws(() => freezeJson(same, 'state', length - 1), /state would exceed/);
+    }
+  });
+  fc.assert(property, { seed: 1, numRuns: 200 });
+});
+
+test('encodeCommand refuses an oversized command without reading the rest of it', () => {
+  const rows = Array.from({ length: 10_000 }, (_, id) => ({ id }));
+  Object.defineProperty(rows, 9_999, { get: () => assert.fail('the last row was read') });
+  assert.throws(() => encodeCommand(rows, 1), { code: 'INVALID_COMMAND', message: /too large/ });
+});
+
+test('defineMachine refuses an initial state above the limit', () => {
+  const machine = { initial: 'x'.repeat(MAX_STATE_LENGTH), apply: () => {} };
+  assert.throws(() => defineMachine(machine), { code: 'INVALID_OPTIONS', message: /exceed/ });
+});
+
+test('freezeJson puts no object into a WeakMap, which is slow beyond two million keys', (t) => {
+  const set = t.mock.method(WeakMap.prototype, 'set');
+  const { value } = freezeJson([[1]], 'state');
+  assert.ok(set.mock.calls.every(({ arguments: [key] }) => key !== value));
+  assert.deepEqual(Reflect.ownKeys(value as object), ['0', 'length']);
 });

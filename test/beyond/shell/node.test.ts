@@ -146,14 +146,17 @@ test('any mutation gets the hint after one call of apply, in a state of any size
     inherit: (list) => Object.setPrototypeOf(list, null),
   };
   for (const text of ['x', 'x'.repeat(100_000)]) {
-    const apply = t.mock.fn(
-      (state: unknown, name: string) => mutations[name]?.(state as []) as never,
-    );
+    let calls = 0;
+    const apply = (state: unknown, name: string) => {
+      calls += 1;
+      return mutations[name]?.(state as []) as never;
+    };
     const node = await (await prepareNodes(t, 'A')).start('A', { initial: [text, 'a'], apply });
+    calls = 0;
     for (const name of Object.keys(mutations)) {
       await assertFails(node.propose(name, PATIENT), 'APPLY_FAILED', /arguments are frozen/);
     }
-    assert.equal(apply.mock.callCount(), Object.keys(mutations).length);
+    assert.equal(calls, Object.keys(mutations).length);
   }
 });
 

@@ -21,7 +21,7 @@ for (const [name, options, commands] of [
   ['in one object', flat, 20],
 ] as const) {
   const definition = defineMachine(options);
-  const warnings = new MachineWarnings(definition.apply, console.warn);
+  const warnings = new MachineWarnings(console.warn);
   const machine = new JsonMachine({ ...definition, onApplied: (step) => warnings.checkStep(step) });
   const before = process.cpuUsage();
   for (let index = 1; index <= commands; index += 1) {
