@@ -12,7 +12,13 @@ test('the store history checker throws Undecided if the search space is too larg
     const line = `add n ${2 ** n}`;
     return { client: `c${n}`, line, outcome: 'unknown', answer: null, call: 0, return: null };
   });
-  const last = { client: 'last', line: 'add n 0', answer: '-1', call: 1, return: 2 } as const;
+  const last = {
+    client: 'last',
+    line: 'add n 0',
+    answer: `${2 ** 41}`,
+    call: 1,
+    return: 2,
+  } as const;
   const history = [...many, { ...last, outcome: 'ok' } as const];
   assert.throws(() => findStoreContradiction(history), UndecidedError);
 });

@@ -295,7 +295,7 @@ test('findObjectContradiction counts the comparisons of orders that lead to the 
   const check = (amountOf: (n: number) => number) => {
     const amounts = Array.from({ length: 10 }, (_, n) => amountOf(n));
     const additions = amounts.map((amount, n) => `c 1..? add n${' '.repeat(n)} ${amount}`);
-    const history = parseHistory([...additions, 'c 2..3 get n = -1'].join('; '));
+    const history = parseHistory([...additions, 'c 2..3 get n = 9999'].join('; '));
     return findObjectContradiction('key "n"', history, 'file', new SearchBudget(300_000));
   };
   assert.match(`${check((n) => 2 ** n)}`, /is impossible/);
@@ -311,4 +311,46 @@ test('findObjectContradiction keeps a checkpoint only if it has tried every orde
     return checkpoints.length;
   };
   assert.deepEqual([FULL_WORK, 0].map(countCheckpoints), [1, 0]);
+});
+
+test('findObjectContradiction works in linear time on a counter with unanswered additions', () => {
+  for (const amounts of [[1], [1, -1, 7]]) {
+    const history: StoreOperation[] = [];
+    for (let n = 1; n <= 2_000; n += 1) {
+      const [client, call] = [`c${n}`, 10 * n];
+      const line = `add n ${amounts[n % amounts.length]}`;
+      history.push(
+        { client, call, return: null, outcome: 'unknown', line, answer: null },
+        { client, call, return: call + 15, outcome: 'ok', line: 'add n 1', answer: `${n}` },
+      );
+    }
+    // The budget gets nothing back, and an incomplete search could not prove the contradiction.
+    const check = () => findObjectContradiction('n', history, 'file', new SearchBudget(2e7, 0));
+    assert.equal(check(), null);
+    history.push(...parseHistory('c 30000..30001 get n = text'));
+    assert.match(check() ?? '', /the answer "text" to "get n" .* is impossible/);
+  }
+});
+
+test('findStoreContradiction agrees with brute force on additions of both signs', () => {
+  const random = new Random(1, 'additions');
+  for (let run = 0; run < 2_000; run += 1) {
+    const number = () => random.below(5) - 2;
+    const unknown = () =>
+      random.pick([`add n ${number()}`, `add n ${number()}`, `swap n ${number()} 2`, 'delete n']);
+    const answered = () =>
+      random.pick([
+        `add n 1 = ${number()}`,
+        `get n = ${number()}`,
+        'set n 1 = ok',
+        'delete n = ok',
+        `swap n ${number()} 0 = ${random.pick(['ok', SWAP_MISMATCH])}`,
+      ]);
+    const text = Array.from({ length: 6 }, (_, index) => {
+      const call = random.below(6);
+      return index < 4 ? `c ${call}..? ${unknown()}` : `c ${call}..${call + 2} ${answered()}`;
+    }).join('; ');
+    const history = parseHistory(text);
+    assert.equal(findStoreContradiction(history) === null, bruteForceCheck(history), text);
+  }
 });
