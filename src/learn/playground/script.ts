@@ -45,6 +45,7 @@ export function parseScript(story: string): readonly ScriptItem[] {
 
 /** Like `parseScript`, but returns line numbers too. */
 export function parseNumberedScript(story: string): readonly NumberedItem[] {
+  checkCommandCount(story);
   const items: NumberedItem[] = [];
   const isFormat1 = parseFormatVersion(story) === 1;
   let paragraph: string[] = [];
@@ -75,15 +76,21 @@ export function parseNumberedScript(story: string): readonly NumberedItem[] {
     }
   }
   endParagraph(story.split(/\r?\n/).length + 1);
-  const commandCount = items.filter(({ item }) => item.kind === 'command').length;
-  if (commandCount === 0) throw new Error('this text contains no story commands');
-  if (commandCount > MAX_STORY_COMMANDS) {
-    throw new Error(
-      `the story is too long: it has ${commandCount} commands, ` +
-        `and the limit is ${MAX_STORY_COMMANDS}`,
-    );
-  }
   return items;
+}
+
+/** Throws if a story has no commands, or too many. Reads no further than the limit. */
+function checkCommandCount(story: string): void {
+  let count = 0;
+  let isInOutput = false;
+  for (const [raw] of story.matchAll(/[^\n]*\n?/g)) {
+    const line = raw.trim();
+    if (line === '' || line === '----') isInOutput = line !== '';
+    else if (!isInOutput && !line.startsWith('#')) count += 1;
+    if (count <= MAX_STORY_COMMANDS) continue;
+    throw new Error(`the story is too long: the limit is ${MAX_STORY_COMMANDS} commands`);
+  }
+  if (count === 0) throw new Error('this text contains no story commands');
 }
 
 /** Returns the length of the common prefix of two scripts. */

@@ -2,8 +2,10 @@
  * The commands of the textbook log's stories. In an *exchange* one server acts, and only the named
  * servers can talk to it. All other messages are lost.
  */
+
 import { abridge } from '../../checks/mismatch.ts';
 import type { Uid } from '../../composable-paxos.ts';
+import { caseHint } from '../simulation/story/tidy.ts';
 import type { Cluster } from './cluster.ts';
 import type { LogServer, Message, Outgoing } from './textbook-log.ts';
 
@@ -25,7 +27,7 @@ export function parseExchange(command: string): Exchange {
   const match = EXCHANGE.exec(command.replaceAll(/(?:\s|\\x09)+/g, ' ')); // a tab arrives escaped
   if (match === null) {
     const problem = `"${abridge(command)}" is not a command of the textbook log`;
-    throw new Error(`${problem}: expected one like ${USAGE}`);
+    throw new Error(`${problem}${caseHint(command) || `: expected one like ${USAGE}`}`);
   }
   const [, verb, uid, submitter, value = '', others = ''] = match;
   const actor = uid ?? submitter ?? '';

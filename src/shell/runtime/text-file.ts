@@ -74,10 +74,11 @@ export function* readChunks(file: number, maxBytes: number): Generator<Buffer> {
   }
 }
 
-/** Yields the chunks of a stream once it has ended. Throws an `Error` above `MAX_TEXT_BYTES`. */
-export async function* readWholeStream(
-  stream: AsyncIterable<Uint8Array>,
-): AsyncGenerator<Uint8Array> {
+/**
+ * Reads a stream as `readText` reads a file. Throws an `Error` above `MAX_TEXT_BYTES`, or if a line
+ * exceeds `MAX_LINE_BYTES`.
+ */
+export async function readStreamText(stream: AsyncIterable<Uint8Array>): Promise<string> {
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of stream) {
@@ -85,7 +86,18 @@ export async function* readWholeStream(
     checkSize(bytes, MAX_TEXT_BYTES);
     chunks.push(chunk);
   }
-  yield* chunks;
+  const text = decodeTextFile(Buffer.concat(chunks));
+  for (let start = 0, number = 1; start < text.length; number += 1) {
+    const end = text.indexOf('\n', start) + 1 || text.length + 1;
+    if (end - 1 - start > MAX_LINE_BYTES) throw longLineError(number, MAX_LINE_BYTES);
+    start = end;
+  }
+  return text;
+}
+
+function longLineError(number: number, maxBytes: number): Error {
+  const why = `line ${number} is longer than the limit of ${maxBytes} bytes`;
+  return new Error(`${why}; it and the lines after it were not used`);
 }
 
 function checkSize(bytes: number, maxBytes: number): void {
@@ -138,9 +150,7 @@ export async function* readStreamLines(
       }
       line += part;
       bytes += Buffer.byteLength(part);
-      if (bytes <= maxBytes) continue;
-      const why = `line ${number} is longer than the limit of ${maxBytes} bytes`;
-      throw new Error(`${why}; it and the lines after it were not used`);
+      if (bytes > maxBytes) throw longLineError(number, maxBytes);
     }
   }
   for await (const chunk of stream) {

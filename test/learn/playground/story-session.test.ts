@@ -111,7 +111,7 @@ suite('A story script', () => {
     );
     assert.throws(() => parseScript(''), /no story commands/);
     const long = 'wait 1\n\n'.repeat(MAX_STORY_COMMANDS + 1);
-    assert.throws(() => parseScript(long), /10001 commands, and the limit is 10000/);
+    assert.throws(() => parseScript(long), /too long: the limit is 10000 commands/);
   });
 });
 

@@ -1,4 +1,5 @@
 /** Tests stories with other white space than the one that the programs write. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseScript } from '../../../src/learn/playground/script.ts';
@@ -60,4 +61,24 @@ test('VERBS has the first word of every command', () => {
     verbs.filter((verb) => !VERBS.includes(verb)),
     [],
   );
+});
+
+test('the error for a command in capitals names the word to correct', () => {
+  for (const [command, word] of [
+    ['START A B C', 'start'],
+    ['Submit A HELLO', 'submit'],
+    ['deliver ALL', 'all'],
+    ['deliver AB->C Prepare', 'prepare'],
+    ['lose DISK A', 'disk'],
+    ['change A c1 REMOVE B', 'remove'],
+  ]) {
+    const hint = new RegExp(`only servers are written in capitals, so write "${word}"$`);
+    assert.throws(() => executeStory(`cluster A B C\n${command}`), hint);
+  }
+  assert.throws(() => executeTextbookStory('textbook A B C\nLEAD A alone'), /so write "lead"$/);
+});
+
+test('parseScript refuses an overlong story before it parses the lines', () => {
+  const commandInOutput = 'show\n----\nshow\n\n';
+  assert.throws(() => parseScript(commandInOutput + 'show\n'.repeat(200_000)), /too long/);
 });

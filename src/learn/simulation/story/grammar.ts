@@ -8,6 +8,7 @@ import type { MembersChange } from '../../../beyond/store/messages.ts';
 import { type Machine, placeholderAddresses } from '../machine.ts';
 import type { StoryActions } from './actions.ts';
 import { unescapeStoryValue } from './escaping.ts';
+import { caseHint } from './tidy.ts';
 
 /**
  * A feature that a cluster must have for a command to be offered as a completion: key-value stores,
@@ -385,10 +386,17 @@ export const GRAMMAR: readonly Command[] = [
 
 /** The clause that forces a membership change even if a new voter has not caught up. */
 const FORCE_CLAUSE = 'level or not';
+const CLAUSE_START = /^(?:remove|vote|join|follow) /i;
+const CLAUSE = /^(?:remove|vote|join|follow)(?: [A-Z](?:[1-9]\d{0,3})?)+$/;
 
 /** Parses a membership change, such as `remove B, vote D, join E, follow F`. */
 export function parseMembersChange(text: string): MembersChange {
   const clauses = text.split(', ');
+  const invalid = clauses.find((clause) => CLAUSE_START.test(clause) && !CLAUSE.test(clause));
+  if (invalid !== undefined) {
+    const expected = 'remove, vote, join or follow, and then servers';
+    throw new Error(`invalid change "${invalid}": expected ${expected}${caseHint(invalid)}`);
+  }
   const uidsOf = (verb: string) =>
     clauses.flatMap((clause) => (clause.startsWith(`${verb} `) ? clause.split(' ').slice(1) : []));
   const isForced = clauses.includes(FORCE_CLAUSE);

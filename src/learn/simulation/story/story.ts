@@ -25,6 +25,7 @@ import { GRAMMAR } from './grammar.ts';
 import type { Line } from './output-line.ts';
 import { hasTodaysEpaxosWords } from './recorded-output.ts';
 import { type ReplayedStep, replayStory } from './replay.ts';
+import { caseHint } from './tidy.ts';
 
 /** The usage and description of each command, for help texts. */
 export const COMMANDS: readonly (readonly [usage: string, description: string])[] = GRAMMAR.map(
@@ -115,7 +116,7 @@ export class StoryInterpreter extends StoryActions {
       if (match === null) continue;
       return this.captureOutput(() => act(this, match[1] ?? '', match[2] ?? '', match[3] ?? ''));
     }
-    const hint = capitalisationHint(command) || durationHint(command);
+    const hint = caseHint(command) || capitalisationHint(command) || durationHint(command);
     throw new Error(`"${command}" is not a story command${hint}`);
   }
 }

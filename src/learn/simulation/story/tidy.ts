@@ -19,6 +19,17 @@ export function tidyCommand(command: string): string {
   return value === undefined ? tidy : `${tidy} ${value}`;
 }
 
+/** Matches a word with a capital, unless it is a server or part of a selector like `AB->C`. */
+const CAPITALISED_WORD = /(?<!\S)(?=[a-z-]*[A-Z])[A-Za-z]{2,}(?:-[A-Za-z]+)?(?!\S)/;
+
+/** Returns the end of the error for an invalid command that has a word in capitals, or else ''. */
+export function caseHint(command: string): string {
+  const [, words = command] = COMMAND_WITH_VALUE.exec(command) ?? [];
+  const [word] = CAPITALISED_WORD.exec(words) ?? [];
+  if (word === undefined) return '';
+  return `; only servers are written in capitals, so write "${word.toLowerCase()}"`;
+}
+
 /**
  * Returns the lines of a story without their indentation, and with tidy commands. Throws an `Error`
  * for the user if a command stands in the recorded output of another, where it would never run.
