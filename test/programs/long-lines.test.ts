@@ -1,10 +1,13 @@
 /** Tests that every line reader rejects a line above its limit, without echoing the line. */
+
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { Journal } from '../../src/beyond/store/journal.ts';
+import { JournalLineEncoder } from '../../src/beyond/store/journal-lines.ts';
 import { executeStory } from '../../src/learn/simulation/story/story.ts';
 import { promptForValues } from '../../src/programs/client/prompt.ts';
 import { ClusterPrompt } from '../../src/programs/cluster/prompt.ts';
@@ -12,7 +15,9 @@ import { checkLineLength, createLineReader } from '../../src/programs/common/lin
 import { readHistory } from '../../src/programs/common/read-history.ts';
 import { readTraces } from '../../src/programs/common/read-traces.ts';
 import { promptForCommands } from '../../src/programs/story/prompt.ts';
+import { parseJson } from '../../src/shell/runtime/lenient-json.ts';
 import { readStreamLines } from '../../src/shell/runtime/text-file.ts';
+import { parseStateFile } from '../../src/shell/storage/json-state-file.ts';
 import { longTest } from '../support/extent.ts';
 import { NEEDS_SPECIAL_FILES } from '../support/platform.ts';
 import { Program, run, temporaryDirectory } from '../support/processes.ts';
@@ -111,6 +116,24 @@ test('a long line in a trace, history or story is reported with its line number'
   const { code, stderr } = await run('src/programs/story/story.ts', path);
   assert.equal(code, 1);
   assert.match(stderr, /line 2 is longer than the limit of 1048576 bytes; [ a-z]+\n$/);
+});
+
+test('each reader of JSON files refuses deep nesting, but not brackets in a string', (t) => {
+  const path = join(temporaryDirectory(t), 'deep');
+  const text = `{"x":${'['.repeat(100_000)}${']'.repeat(100_000)}}`;
+  writeFileSync(path, `${text}\n`);
+  const state = JSON.parse(`{"x":${'['.repeat(600)}${']'.repeat(600)}}`);
+  for (const read of [
+    () => readTraces([path]),
+    () => readHistory([path]),
+    () => parseJson(text),
+    () => parseStateFile(Buffer.from(text)),
+    () => new Journal().load(new JournalLineEncoder().encode({ state })),
+  ]) {
+    assert.throws(read, /is nested deeper than the limit of 500 levels$/);
+  }
+  const brackets = `"${'['.repeat(600)}`;
+  assert.deepEqual(parseJson(JSON.stringify([brackets])), [brackets]);
 });
 
 test('a story’s error message stays short even if the invalid command is very long', () => {

@@ -2,8 +2,10 @@
  * Reads newline-delimited JSON (traces and histories) whose writer may have been killed in the
  * middle of a line. Works for finished files and for files that are still growing.
  */
+
 import { isUtf8 } from 'node:buffer';
 import { closeSync, fstatSync, openSync, readSync, type Stats } from 'node:fs';
+import { isNestedTooDeeply, TOO_DEEP } from '../../checks/json-data.ts';
 import { describeError, errorCodeOf, Failure } from '../../shell/runtime/failure.ts';
 import { jsonPrefixError } from '../../shell/runtime/lenient-json.ts';
 import { ChunkDecoder, hasByteOrderMark } from '../../shell/runtime/text-file.ts';
@@ -176,6 +178,7 @@ export class JsonLinesReader {
     // `trimStart` removes a byte order mark too.
     const text = bytes.toString().trimStart().replace(passedOver, '');
     if (text === '') return null;
+    if (isNestedTooDeeply(text)) throw this.#lineError(number, TOO_DEEP);
     const value = tryParseJson(text);
     if (value === undefined && mayBeTorn && looksTorn(text) && !isTypo?.(text)) {
       this.#suspectLines.push(number);

@@ -1,4 +1,5 @@
 /** Parses JSON that users write by hand, and names the line of a mistake. */
+import { isNestedTooDeeply, TOO_DEEP } from '../../checks/json-data.ts';
 import { describeError } from './failure.ts';
 
 /** A JSON string, including its escapes. */
@@ -19,6 +20,7 @@ const anyOf = (...parts: readonly RegExp[]) =>
 export function parseJson(text: string): unknown {
   if (text.trim() === '') throw new Error('it is empty');
   const strict = toStrictJson(text);
+  if (isNestedTooDeeply(strict)) throw new Error(`it ${TOO_DEEP}`);
   const why = jsonError(strict);
   if (why === null) {
     checkDuplicateKeys(strict);

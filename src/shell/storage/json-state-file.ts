@@ -12,6 +12,7 @@
 import { createHash } from 'node:crypto';
 import * as nodeFs from 'node:fs';
 import { join } from 'node:path';
+import { isNestedTooDeeply, TOO_DEEP } from '../../checks/json-data.ts';
 import { ANY_UID, isRecord } from '../../checks/shapes.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import {
@@ -221,8 +222,10 @@ function checksumOf(state: object): string {
 
 function parse(bytes: Uint8Array): unknown {
   try {
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
+    const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+    if (!isNestedTooDeeply(text)) return JSON.parse(text);
   } catch {
     throw new Error('it is not JSON in UTF-8');
   }
+  throw new Error(`it ${TOO_DEEP}`);
 }
