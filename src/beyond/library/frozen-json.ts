@@ -59,17 +59,18 @@ export function formatHash(hash: number): string {
 
 /** `room` is the length that the value may have. */
 function freeze(value: unknown, path: Path, room: number): FrozenJson {
-  if (isJsonPrimitive(value)) {
-    const text = typeof value === 'string' ? `"${value}"` : `${value}`;
-    if (text.length > room) throw new TooLongError();
-    const hash = mixText(FNV_OFFSET, text);
-    return { value: value === 0 ? 0 : value, hash, length: text.length, depth: 0 };
-  }
+  if (typeof value === 'string') return primitive(value, `"${value}"`, room);
+  if (isJsonPrimitive(value)) return primitive(value === 0 ? 0 : value, `${value}`, room);
   const known = typeof value === 'object' ? frozenObjects.get(value) : undefined;
   const frozen = known ?? copy(value, path, room);
   checkDepth(path, frozen.depth);
   if (frozen.length > room) throw new TooLongError();
   return frozen;
+}
+
+function primitive(value: unknown, text: string, room: number): FrozenJson {
+  if (text.length > room) throw new TooLongError();
+  return { value, hash: mixText(FNV_OFFSET, text), length: text.length, depth: 0 };
 }
 
 function copy(source: unknown, path: Path, room: number): FrozenJson {

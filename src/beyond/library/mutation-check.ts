@@ -1,75 +1,73 @@
 /**
  * Finds out whether `apply` mutates its arguments. In strict mode, a frozen object throws at a
  * mutation. Outside it, the object ignores the mutation, and the command would succeed without its
- * effect. So such an `apply` first runs on mutable copies, which are then compared.
+ * effect. So such an `apply` first runs on proxies, which notice a mutation in any mode.
  *
- * An object is copied only when `apply` reads it, so the rest of a large state costs no time.
+ * A proxy is made only for an object that `apply` reads, so the rest of a state costs no time.
  */
-import type { JsonContainer } from '../../checks/json-data.ts';
 
-/** A mutable copy of a frozen object, without copies of the objects in it. */
-interface Copy {
-  readonly value: JsonContainer;
-  readonly path: string;
-}
+type Apply = (state: unknown, command: unknown) => void;
 
-/** Calls `apply` on copies of frozen arguments. Throws a `TypeError` if it has changed them. */
-export function checkForMutation(
-  apply: (state: unknown, command: unknown) => void,
-  state: unknown,
-  command: unknown,
-): void {
-  const copies = new Copies();
-  apply(copies.of(state, 'state'), copies.of(command, 'command'));
-  const path = copies.findMutation();
+/** Calls `apply` with stand-ins for frozen arguments. Throws a `TypeError` if it mutates one. */
+export function checkForMutation(apply: Apply, state: unknown, command: unknown): void {
+  const watcher = new Watcher();
+  let path: string | null = null;
+  try {
+    apply(watcher.watch(state, 'state'), watcher.watch(command, 'command'));
+  } catch {
+    // Some functions, such as `structuredClone`, cannot work on a proxy.
+    if (watcher.mutatedPath === null) path = findMutationOfCopies(apply, state, command);
+  }
+  path ??= watcher.mutatedPath;
   if (path !== null) throw new TypeError(`apply mutates ${path}: it must return a changed copy`);
 }
 
-class Copies {
-  readonly #byOriginal = new Map<JsonContainer, Copy>();
-
-  /** Returns a primitive as it is, and otherwise the copy. */
-  of(original: unknown, path: string): unknown {
-    if (!isContainer(original)) return original;
-    const copy = this.#byOriginal.get(original) ?? { value: this.#copy(original, path), path };
-    this.#byOriginal.set(original, copy);
-    return copy.value;
-  }
-
-  #copy(original: JsonContainer, path: string): JsonContainer {
-    const value = (Array.isArray(original) ? [...original] : { ...original }) as JsonContainer;
-    for (const key of Object.keys(original)) {
-      const child = original[key];
-      if (!isContainer(child)) continue;
-      Object.defineProperty(value, key, {
-        get: () => this.of(child, `${path}.${key}`),
-        set: (other: unknown) =>
-          Object.defineProperty(value, key, { value: other, writable: true }),
-      });
-    }
-    return value;
-  }
-
-  /** Returns the path of a property that was changed, added or deleted, or null. */
-  findMutation(): string | null {
-    for (const [original, { value, path }] of this.#byOriginal) {
-      for (const key of Object.keys(original)) {
-        if (!this.#isUnchanged(original[key], value, key)) return `${path}.${key}`;
-      }
-      const added = Object.keys(value).find((key) => !Object.hasOwn(original, key));
-      if (added !== undefined) return `${path}.${added}`;
-    }
-    return null;
-  }
-
-  #isUnchanged(child: unknown, copy: JsonContainer, key: string): boolean {
-    if (!isContainer(child)) return copy[key] === child;
-    const property = Object.getOwnPropertyDescriptor(copy, key);
-    if (property === undefined) return false;
-    return property.get !== undefined || property.value === this.of(child, key);
-  }
+/** Returns the name of the argument that `apply` has changed, or null. Copies the whole state. */
+function findMutationOfCopies(apply: Apply, state: unknown, command: unknown): string | null {
+  const [stateText, commandText] = [JSON.stringify(state), JSON.stringify(command)];
+  const [stateCopy, commandCopy] = [JSON.parse(stateText), JSON.parse(commandText)];
+  apply(stateCopy, commandCopy);
+  if (JSON.stringify(stateCopy) !== stateText) return 'state';
+  return JSON.stringify(commandCopy) === commandText ? null : 'command';
 }
 
-function isContainer(value: unknown): value is JsonContainer {
-  return typeof value === 'object' && value !== null;
+class Watcher {
+  /** The first property that was to be changed. */
+  mutatedPath: string | null = null;
+  readonly #proxies = new Map<object, object>();
+
+  /** Returns a primitive as it is, and for an object always the same proxy. */
+  watch(value: unknown, path: string): unknown {
+    if (typeof value !== 'object' || value === null) return value;
+    const proxy = this.#proxies.get(value) ?? this.#createProxy(value, path);
+    this.#proxies.set(value, proxy);
+    return proxy;
+  }
+
+  #createProxy(original: object, path: string): object {
+    const get = (_: object, key: string | symbol) => {
+      const child: unknown = Reflect.get(original, key);
+      return typeof child === 'object' ? this.watch(child, `${path}.${String(key)}`) : child;
+    };
+    const refuse = (_: object, key: string | symbol): never => {
+      this.mutatedPath ??= `${path}.${String(key)}`;
+      throw new TypeError(`${this.mutatedPath} is frozen`);
+    };
+    // The target is empty, because the proxy of a frozen target must return the target's children.
+    return new Proxy(Array.isArray(original) ? [] : {}, {
+      get,
+      has: (_, key) => key in original,
+      ownKeys: () => Reflect.ownKeys(original),
+      getOwnPropertyDescriptor: (target, key) => {
+        if (!Object.hasOwn(original, key)) return undefined;
+        const isOrdinary = !Object.hasOwn(target, key); // all but the length of an array
+        const value = get(target, key);
+        return { value, writable: true, enumerable: isOrdinary, configurable: isOrdinary };
+      },
+      set: refuse,
+      defineProperty: refuse,
+      deleteProperty: refuse,
+      preventExtensions: () => false,
+    });
+  }
 }

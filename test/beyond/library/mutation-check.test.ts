@@ -39,8 +39,9 @@ test('a command fails, and names the property, if apply mutates it outside stric
     ['state.table = {}', 'state.table'],
     ['({ ...state.table }).a.n = 2', 'state.table.a.n'],
     ['state.rows.find(({ id }) => id === 1).id = 5', 'state.rows.1.id'],
-    ['state.rows.length = 0', 'state.rows.0'],
-    ['state.rows[2] = structuredClone(command.row)', 'state.rows.2'],
+    ['state.rows.length = 0', 'state.rows.length'],
+    ['state.rows[2] = structuredClone(command.row)', 'state'],
+    ['try { state.rows.push(1) } catch {}', 'state.rows.2'],
     ['command.row.id = 4', 'command.row.id'],
   ] as const) {
     const error = `apply mutates ${path}: it must return a changed copy`;
@@ -51,6 +52,8 @@ test('a command fails, and names the property, if apply mutates it outside stric
 test('a command succeeds outside strict mode if apply mutates only its own copies', () => {
   for (const code of [
     'structuredClone(state).table.a.n = 2',
+    'Object.freeze(state.table)',
+    'if (Object.keys(state.rows).join() !== "0,1") throw 1',
     '[...state.rows].sort((a, b) => a.id - b.id).push(command.row)',
     'if (!state.rows.includes(state.rows[1]) || !Array.isArray(state.rows)) throw 1',
   ]) {
