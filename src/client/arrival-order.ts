@@ -11,7 +11,7 @@
  * server also limits the age of a value. Without a master, there is no such limit.
  */
 import type { RequestId } from '../chain.ts';
-import type { Environment } from '../environment.ts';
+import type { LayerEnvironment } from '../environment.ts';
 import { MAX_WAITING } from '../waiting-links.ts';
 
 /** Maximum time for which a value waits for a master. That is enough for two typical failovers. */
@@ -30,7 +30,7 @@ export interface Arrival {
 }
 
 export class ArrivalOrder {
-  readonly #environment: Environment;
+  readonly #environment: LayerEnvironment;
   #count = 0;
   /** The requests that have arrived and are not settled, oldest first. */
   readonly #openRequests = new Map<RequestId, { first: Arrival; latestAtMs: number }>();
@@ -38,7 +38,7 @@ export class ArrivalOrder {
   #overtakenBelow = 0;
   #resubmitted: Arrival | null = null;
 
-  constructor(environment: Environment) {
+  constructor(environment: LayerEnvironment) {
     this.#environment = environment;
   }
 

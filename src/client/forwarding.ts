@@ -16,7 +16,7 @@
 import type { LinkId, RequestId, RequestStatus } from '../chain.ts';
 import type { Uid } from '../composable-paxos.ts';
 import type { Refusal } from '../contracts.ts';
-import type { Environment, Timer } from '../environment.ts';
+import type { LayerEnvironment, Timer } from '../environment.ts';
 import { REASON } from '../reasons.ts';
 import type { ReplicaEvents } from '../replica-events.ts';
 import { checkQueueMemory, MAX_WAITING } from '../waiting-links.ts';
@@ -40,7 +40,7 @@ export const NOT_CHOSEN_YET = 'not chosen yet';
 
 /** What a `Forwarder` needs from the server that owns it. */
 export interface ForwardingServer {
-  readonly environment: Environment;
+  readonly environment: LayerEnvironment;
   instanceNumber(): number;
   /** The current master, which may be this server; null if it knows of none. */
   master(): Uid | null;

@@ -40,7 +40,7 @@ function createFakeStore(lines: readonly (string | null)[], queryType: 'quorum_q
   return { ask, signal: controller.signal };
 }
 
-/** Returns a command that runs a script. Its `output` resolves when all its processes have ended. */
+/** Returns a command for a script. Its `output` resolves when all its processes have ended. */
 function withPipe(t: TestContext, script: string) {
   const pipe = join(temporaryDirectory(t), 'output');
   execFileSync('mkfifo', [pipe]);

@@ -26,6 +26,7 @@
  * A journal can be larger than the largest buffer, so it is read in chunks.
  */
 
+import { isNestedTooDeeply, TOO_DEEP } from '../../checks/json-data.ts';
 import { checkVersion } from '../../wire/version.ts';
 
 /** The changes to a record (a JSON object). A field that is not named here is unchanged. */
@@ -321,11 +322,21 @@ function parseLine(line: Uint8Array, expected: ExpectedLine): ParsedLine | null 
   try {
     const text = decoder.decode(line);
     if (!text.startsWith(`${prefix}${formatChecksum(checksum)}",`)) return null;
-    const { version: _, checksum: __, entry, state, isPart = false, ...change } = JSON.parse(text);
-    return entry === lineNumber ? { version, entry, state, change, isPart, checksum } : null;
+    if (!isNestedTooDeeply(text)) {
+      const {
+        version: _,
+        checksum: __,
+        entry,
+        state,
+        isPart = false,
+        ...change
+      } = JSON.parse(text);
+      return entry === lineNumber ? { version, entry, state, change, isPart, checksum } : null;
+    }
   } catch {
     return null; // not UTF-8, or not JSON
   }
+  throw new Error(`line ${lineNumber} ${TOO_DEEP}`); // its checksum is valid, so it is not torn
 }
 
 // Checksums.

@@ -81,7 +81,7 @@ function makeVoter(
   const existing = members[uid];
   if (existing === undefined) {
     if (used.includes(uid)) return STORE_REASON.nameUsed(uid, newNameFor(uid, used));
-    // Only the simulator asks for this, in stories too. A real server learns its members by joining.
+    // Only the simulator and stories ask for this. A real server must join to learn the members.
     if (isForced && address !== null) return { address, role: 'voting' };
     return `${uid} has not joined: start it with --join first`;
   }

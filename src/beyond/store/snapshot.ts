@@ -11,6 +11,7 @@
  */
 
 import type { ChainState } from '../../chain.ts';
+import { isNestedTooDeeply, TOO_DEEP } from '../../checks/json-data.ts';
 import { isRecord, type KnownServers, validateFields } from '../../checks/shapes.ts';
 import { CHAIN_SCHEMA, isDigest } from '../../fields.ts';
 import { checkVersion } from '../../wire/version.ts';
@@ -209,6 +210,7 @@ function encodeLine(data: unknown): string {
 }
 
 function parseLine(line: string): unknown {
+  if (isNestedTooDeeply(line)) throw new Error(`the snapshot has a line that ${TOO_DEEP}`);
   try {
     return JSON.parse(line);
   } catch {

@@ -484,7 +484,10 @@ suite('Create-only requests of one owner', () => {
   /** Queues the commands while ann holds `held`. Returns the answers that the next link gives. */
   function answersOfOneLink(held: readonly string[], ...commands: string[]) {
     const server = new TestServer();
-    const batch = held.map((name, n) => ({ update: `lock ${name} ann 60000`, id: `B-1-${n}` }));
+    const batch = held.map((name, n) => ({
+      update: `lock ${name} ann 60000`,
+      id: `B-00000000-${n + 1}`,
+    }));
     server.choose({ batch, id: 'B-1-0' } as Link);
     for (const [index, value] of commands.entries()) {
       const request = { type: 'request', requestId: `${clientId(index)}-1-1`, value } as const;
@@ -510,7 +513,10 @@ suite('Create-only requests of one owner', () => {
   });
 
   test('have one winner if their batch has the expiry of the lock', () => {
-    const queue = ['expire job 1', CREATE, CREATE].map((update, n) => ({ update, id: `C-1-${n}` }));
+    const queue = ['expire job 1', CREATE, CREATE].map((update, n) => ({
+      update,
+      id: `C-00000000-${n + 1}`,
+    }));
     const locks = withKey(null, 'job', { owner: 'ann', token: 1, since: 1, forMs: 100 });
     const mayRenew = queue.map((link) => mayRenewLock(link, queue, locks));
     assert.deepEqual(mayRenew, [false, false, true]);

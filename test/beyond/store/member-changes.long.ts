@@ -85,7 +85,7 @@ test('a passive server learns chosen values, but cannot be made a voting member'
   assert.equal((await passive.program.end()).code, 0);
 });
 
-test('--add refuses a server that has not joined, even with --force, and a used name', async (t) => {
+test('--add refuses a server that has not joined, even with --force', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members'] });
   for (const args of [[`D=127.0.0.1:${await freePort()}`], ['D', '--force']]) {
     assertRefused(

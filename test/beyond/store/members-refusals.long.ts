@@ -60,7 +60,7 @@ test('a server that lost its disk can join again only if never a voter', async (
     await client(cluster, 'B', '--add', 'D'),
     /^done as of instance [0-9]+, and a quorum/,
   );
-  assertPrints(await client(cluster, 'D', 'hello'), /^chosen/); // the other servers know D's address
+  assertPrints(await client(cluster, 'D', 'hello'), /^chosen/); // the others know D's address
   assertPrints(await client(cluster, 'D', '--read'), /^"hello" is the value/);
   second.program.signal('SIGKILL');
   await second.program.exited;

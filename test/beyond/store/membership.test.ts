@@ -268,7 +268,6 @@ test('a removed server exits immediately only if an instance after its removal i
   const membership = {
     members: { A: member(1), B: member(2) },
     used: ['A', 'B', 'C'],
-    of: 0,
     by: '0123456789abcdef-1-1',
     since,
   };
@@ -297,7 +296,7 @@ test('a server that catches up past a pending membership change tells the client
   const used = ['A', 'B', 'C', 'D'];
   const [a, b, c, d] = [1, 2, 3, 4].map(member);
   const members = (after: object, since: number, number: number) => {
-    const membership = { members: after, used, of: 0, since, by: `0123456789abcdef-1-${number}` };
+    const membership = { members: after, used, since, by: `0123456789abcdef-1-${number}` };
     const message = { ...EMPTY_CHAIN, membership } as typeof EMPTY_CHAIN;
     server.replica.receive('B', { type: 'catchup', instanceNumber: since + 1, ...message });
   };

@@ -99,7 +99,7 @@ suite('A store at its memory limit', () => {
     for (let n = 0; n < 10; n += 1) server.request(`set own${n} ${'x'.repeat(2_400)}`);
     const links = Array.from({ length: 33 }, (_, n) => ({
       update: `set k${n} ${VALUE.slice(200)}`,
-      id: `B-1-${n + 1}`,
+      id: `B-00000001-${n + 1}`,
     }));
     server.replica.receive('B', { type: 'links', instanceNumber: 34, first: 1, links });
     const { instanceNumber, proposalId } = server.lastSent('prepare');
@@ -151,7 +151,7 @@ suite('A store at its memory limit', () => {
     const undo = `all ${Array.from({ length: 1_500 }, (_, n) => `"delete a${n}"`).join(' ')}`;
     const links = [
       { update: manyKeys('a'), id: first?.id ?? '' },
-      { update: undo, id: 'B-1-1' },
+      { update: undo, id: 'B-00000000-1' },
     ];
     server.replica.receive('B', { type: 'links', instanceNumber: 3, first: 1, links });
     server.replica.receiveFromClient('client', {
@@ -168,7 +168,7 @@ suite('A store at its memory limit', () => {
     const server = new LimitedServer(MEMORY_BYTES, null, ['A', 'B', 'C']);
     const links = Array.from({ length: 40 }, (_, n) => ({
       update: `set k${n} ${VALUE}`,
-      id: `B-1-${n + 1}`,
+      id: `B-00000000-${n + 1}`,
     }));
     server.replica.receive('B', { type: 'links', instanceNumber: 41, first: 1, links });
     assert.match(server.request(`set new ${VALUE}`), /full/);
@@ -217,7 +217,7 @@ suite('A store at its memory limit', () => {
     server.request('delete k1');
     const links = Array.from({ length: 40 }, (_, n) => ({
       update: `set k${n} ${VALUE}`,
-      id: `B-1-${n + 1}`,
+      id: `B-00000000-${n + 1}`,
     }));
     server.replica.receive('B', { type: 'links', instanceNumber: 41, first: 1, links });
     const refusals = server.replies.map((reply) => reply.type === 'refused' && reply.isFull);
@@ -229,8 +229,8 @@ suite('A store at its memory limit', () => {
     const requestId = '00000000000000aa-1-1';
     const set = { type: 'request', requestId, value: 'set n 1' } as const;
     server.replica.receiveFromClient('client', set);
-    for (let n = 0; n < 7; n += 1) server.request(`set k${n} ${'é'.repeat(VALUE.length)}`);
-    assert.match(server.request(`set new ${'é'.repeat(VALUE.length)}`), /reserved/);
+    for (let n = 0; n < 14; n += 1) server.request(`set k${n} ${'é'.repeat(VALUE.length / 2)}`);
+    assert.match(server.request(`set new ${'é'.repeat(VALUE.length / 2)}`), /reserved/);
     const replies = server.replies.length;
     server.replica.receiveFromClient('client', set);
     assert.equal(server.replies.length, replies);
@@ -252,7 +252,7 @@ suite('A store at its memory limit', () => {
     assert.equal(after.query('size'), `${count}`);
     const follower = new LimitedServer(MEMORY_BYTES / 4, null, ['B', 'A', 'C']);
     const links = Array.from({ length: count }, (_, index) => {
-      return { update: `set k${index} ${VALUE}`, id: `A-1-${index + 1}` };
+      return { update: `set k${index} ${VALUE}`, id: `A-00000000-${index + 1}` };
     });
     for (const [index, link] of links.entries()) {
       const first = index + 1;
