@@ -16,7 +16,7 @@ import { compareProposalIds, type ProposalId, type Uid } from './composable-paxo
 
 /** The lowest bid that has an effect: every round has at least number 2. */
 const MIN_BID = 3;
-/** The highest bid. Peers ignore a number that leaps too far: see `checks/plausibility.ts`. */
+/** The highest bid. Peers ignore a number that leaps too far: see `validation/plausibility.ts`. */
 const MAX_BID = 1_000;
 
 /** The bids of one server. It only computes them: `BackoffResolution` acts on them. */

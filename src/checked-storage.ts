@@ -3,13 +3,14 @@
  * its votes, and with them confirmed writes. So a faulty layer stops its server before the save,
  * while the state on disk is still intact.
  */
-import { isError, isPromise } from './checks/built-ins.ts';
-import { freezeInPlace } from './checks/json-data.ts';
-import type { Fields, KnownServers } from './checks/shapes.ts';
+
 import type { Uid } from './composable-paxos.ts';
 import type { Environment, LayerEnvironment, Storage } from './environment.ts';
 import { CHAIN_SCHEMA, STATE_SCHEMA, validateStateFields } from './fields.ts';
 import type { ServerState } from './state.ts';
+import { isError, isPromise } from './validation/built-ins.ts';
+import { freezeInPlace } from './validation/json-data.ts';
+import type { Fields, KnownServers } from './validation/shapes.ts';
 
 /** A fault of a layer. While a server loads its state, a plain `Error` would blame the file. */
 export class LayerError extends Error {}

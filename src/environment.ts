@@ -1,6 +1,6 @@
 /**
  * Everything that a replica needs from outside: clocks, random numbers, messages, a disk. A replica
- * touches nothing else. `shell/` provides real implementations and `learn/simulation/` provides
+ * touches nothing else. `io/` provides real implementations and `simulator/` provides
  * simulated ones. A replica cannot tell the difference.
  *
  * A *turn* is the handling of one datagram, one timer or one call from outside. Turns never

@@ -1,6 +1,7 @@
 /** Validators for the fields of messages and stored states. */
 import { type ChainState, type Link, type Links, MAX_REMEMBERED_CLIENTS } from './chain.ts';
-import { describeMismatch, withDescription, withExpectedText } from './checks/mismatch.ts';
+import type { ProposalId } from './composable-paxos.ts';
+import { describeMismatch, withDescription, withExpectedText } from './validation/mismatch.ts';
 import {
   isEither,
   isIntegerBetween,
@@ -15,8 +16,7 @@ import {
   orNull,
   type Shape,
   validateFields,
-} from './checks/shapes.ts';
-import type { ProposalId } from './composable-paxos.ts';
+} from './validation/shapes.ts';
 
 /**
  * The maximum size of a value, in bytes of its JSON text in UTF-8. It leaves room in one datagram

@@ -12,18 +12,6 @@
  * The names of events and fields are part of the trace format, and cannot change.
  */
 import type { ChainState, Link } from './chain.ts';
-import { withExpectedText } from './checks/mismatch.ts';
-import {
-  isBoolean,
-  isListOf,
-  isOneOf,
-  isRecord,
-  isUid,
-  orNull,
-  type RecordOf,
-  type Shape,
-  validateFields,
-} from './checks/shapes.ts';
 import type { AcceptorState, Uid } from './composable-paxos.ts';
 import {
   CHAIN_SCHEMA,
@@ -38,6 +26,18 @@ import {
 } from './fields.ts';
 import { PEER_SCHEMAS, type PrepareOrAccept } from './messages.ts';
 import type { ServerState } from './state.ts';
+import { withExpectedText } from './validation/mismatch.ts';
+import {
+  isBoolean,
+  isListOf,
+  isOneOf,
+  isRecord,
+  isUid,
+  orNull,
+  type RecordOf,
+  type Shape,
+  validateFields,
+} from './validation/shapes.ts';
 
 export const isText = (value: unknown): value is string => typeof value === 'string';
 /** The latest date that JavaScript can represent. */

@@ -1,9 +1,9 @@
 /** Entry point of `npm run test:long`: runs the `*.long.ts` files, and the whole of each sweep. */
-import { runProgram } from '../src/shell/program.ts';
-import { runTests } from './lab/runner/run-tests.ts';
-import { parseTestArguments } from './lab/select-tests.ts';
-import { bundlePath, transpile } from './lab/transpile.ts';
+import { runProgram } from '../src/io/cli/program.ts';
 import { LONG_TEST_TIMEOUT_MS, TEST_TIMEOUT_MS } from './support/timeouts.ts';
+import { runTests } from './tools/runner/run-tests.ts';
+import { parseTestArguments } from './tools/select-tests.ts';
+import { bundlePath, transpile } from './tools/transpile.ts';
 
 /** These take longest. They start first, so that no core is idle while the last of them ends. */
 const FIRST = /\/(?:site|package|injected-bugs|commands|help-examples|own-change|chaos)\.long/;

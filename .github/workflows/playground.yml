@@ -34,7 +34,7 @@ jobs:
         env:
           SITE: ${{ steps.pages.outputs.base_url }}
           REPOSITORY: ${{ github.server_url }}/${{ github.repository }}
-      - run: cp src/learn/playground/playground-light.png site/playground.png
+      - run: cp src/docs/pictures/playground-light.png site/playground.png
       - uses: actions/upload-pages-artifact@v5
         with:
           path: site

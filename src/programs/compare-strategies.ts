@@ -3,10 +3,10 @@
  * strategy needs.
  */
 import { Command } from 'commander';
+import { parseArguments, parseWholeNumber, runProgram } from '../io/cli/program.ts';
 import { type Cost, meanCost, SCENARIOS } from '../learn/strategies/comparison.ts';
 import { STRATEGIES } from '../learn/strategies/replicas.ts';
-import { parseArguments, parseWholeNumber, runProgram } from '../shell/program.ts';
-import { printTable } from './common/print-table.ts';
+import { printTable } from './print-table.ts';
 
 const MAX_RUNS = 10_000;
 

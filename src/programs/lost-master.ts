@@ -1,14 +1,14 @@
 /** `npm run lost-master`: measures in the simulator how long a master failover takes. */
 import { Command } from 'commander';
+import { parseArguments, parseWholeNumber, runProgram } from '../io/cli/program.ts';
 import {
   MASTER_LOSSES,
   type MasterLoss,
   measureFailoverMs,
-} from '../learn/simulation/lost-master.ts';
-import type { ReplicaClass } from '../learn/simulation/machine.ts';
-import { HeartbeatReplica, MasterReplica } from '../learn/simulation/replicas.ts';
-import { parseArguments, parseWholeNumber, runProgram } from '../shell/program.ts';
-import { printTable } from './common/print-table.ts';
+} from '../simulator/experiments/lost-master.ts';
+import type { ReplicaClass } from '../simulator/world/machine.ts';
+import { HeartbeatReplica, MasterReplica } from '../simulator/world/replicas.ts';
+import { printTable } from './print-table.ts';
 
 const CLUSTER_SIZES = [3, 4, 5];
 const MAX_RUNS = 10_000;

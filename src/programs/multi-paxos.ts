@@ -6,27 +6,29 @@
  *
  * In an installed package the programs run as compiled JavaScript, and in a checkout through tsx.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { closestName } from '../shell/config/typos.ts';
-import { exitIfOutputFails } from '../shell/output/redirected.ts';
-import { writeHelp } from '../shell/program.ts';
-import { printFatalError, UsageError } from '../shell/runtime/failure.ts';
-import { canEcho, readPackageVersion, shellQuote } from '../shell/runtime/invocation.ts';
-import { canRunCompiled, compiledPath } from './common/compiled.ts';
+import { printFatalError, UsageError } from '../io/cli/failure.ts';
+import { canEcho, readPackageVersion, shellQuote } from '../io/cli/invocation.ts';
+import { writeHelp } from '../io/cli/program.ts';
+import { exitIfOutputFails } from '../io/cli/redirected.ts';
+import { closestName } from '../io/cli/typos.ts';
+import { canRunCompiled, compiledPath } from '../io/processes/compiled.ts';
 
 const PROJECT_ROOT = join(import.meta.dirname, '..', '..');
+
+/** The programs that the package does not compile. */
+const NEEDS_CHECKOUT = /^(?:test|src\/programs\/(?:bench|chaos))\//;
 
 /** Maps each program name to its source file, from the scripts in `package.json`. */
 function listPrograms(): ReadonlyMap<string, string> {
   const { scripts } = JSON.parse(readFileSync(join(PROJECT_ROOT, 'package.json'), 'utf8'));
   const files = Object.entries<string>(scripts).map(([name, script]) => {
-    // Only scripts that run a single file outside `test/` are programs.
-    const [, file = ''] = /^node --import tsx ((?!test\/)\S+\.ts)$/.exec(script) ?? [];
+    const [, file = ''] = /^node --import tsx (\S+\.ts)$/.exec(script) ?? [];
     return [name, file] as const;
   });
-  return new Map(files.filter(([, file]) => file !== '' && existsSync(join(PROJECT_ROOT, file))));
+  return new Map(files.filter(([, file]) => file !== '' && !NEEDS_CHECKOUT.test(file)));
 }
 
 exitIfOutputFails();

@@ -1,5 +1,5 @@
 /** Encodes events for trace files. `format.ts` describes the versions, and reads the files. */
-import type { TraceEvent } from '../wire/events.ts';
+import type { TraceEvent } from './environment-events.ts';
 
 export const TRACE_VERSION = 3;
 

@@ -1,7 +1,7 @@
 /** Keeps heartbeats, of which there are dozens a second, out of a recorded trace. */
 import type {} from '../heartbeat-strategy.ts'; // adds the heartbeat messages to `Message`
 import type { Message } from '../messages.ts';
-import type { TraceEvent } from '../wire/events.ts';
+import type { TraceEvent } from './environment-events.ts';
 import { RecentMap } from './recent.ts';
 
 /** How many recent heartbeats and answers are remembered, to recognise their loss. */

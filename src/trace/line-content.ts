@@ -4,12 +4,7 @@
  * *verb* (`promise`), a proposal id (`3.A`), an instance (`#3`) and a text that explains the event.
  */
 import type { ProposalId } from '../composable-paxos.ts';
-import {
-  type LineText,
-  type LineTone,
-  registered,
-  type StyledText,
-} from '../wire/text-providers.ts';
+import { type LineText, type LineTone, registered, type StyledText } from './text-providers.ts';
 
 /** The content of one line. */
 export interface LineContent {

@@ -6,12 +6,12 @@
  */
 import { quorumOf, type Uid } from '../composable-paxos.ts';
 import type { Message } from '../messages.ts';
-import type { EventOf, TraceEvent } from '../wire/events.ts';
-import type { LineTone } from '../wire/text-providers.ts';
-import { formatId } from '../wire/text-providers.ts';
 import { ConsoleLines, type ConsoleOptions } from './console.ts';
+import type { EventOf, TraceEvent } from './environment-events.ts';
 import { textLineContent } from './line-content.ts';
 import { RecentMap } from './recent.ts';
+import type { LineTone } from './text-providers.ts';
+import { formatId } from './text-providers.ts';
 
 /** Maps each request that is repeated until a quorum answers to the types of its answers. */
 const ANSWERS: Readonly<Record<string, readonly string[]>> = {

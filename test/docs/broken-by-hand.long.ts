@@ -9,16 +9,16 @@ import { basename, join } from 'node:path';
 import { after, suite, test } from 'node:test';
 import { runInThisContext } from 'node:vm';
 import { context, type PluginBuild } from 'esbuild';
-import { INVARIANT } from '../../src/learn/checker/invariants/numbers.ts';
+import { serverClassesPlugin, withoutProgram } from '../../src/io/browser/server-classes.ts';
 import { formatUnquotedValue } from '../../src/learn/playground/labels.ts';
-import { findConsequence } from '../../src/learn/simulation/story/consequence.ts';
-import { eventOf } from '../../src/learn/simulation/story/output-line.ts';
-import { executeStory } from '../../src/learn/simulation/story/story.ts';
-import { formatVerdict } from '../../src/learn/simulation/story/verdict.ts';
 import { type executeTextbookStory, isTextbookStory } from '../../src/learn/textbook/story.ts';
 import { applyBreak } from '../../src/programs/book/break-it.ts';
 import { recordScenes } from '../../src/programs/book/stories/scenes.ts';
-import { serverClassesPlugin, withoutProgram } from '../../src/programs/common/server-classes.ts';
+import { findConsequence } from '../../src/simulator/stories/consequence.ts';
+import { eventOf } from '../../src/simulator/stories/output-line.ts';
+import { executeStory } from '../../src/simulator/stories/story.ts';
+import { formatVerdict } from '../../src/simulator/stories/verdict.ts';
+import { INVARIANT } from '../../src/trace/checker/invariants/numbers.ts';
 import { findFalsePictures } from '../programs/book/picture-checks.ts';
 import {
   BREAK_IT_LISTINGS,
@@ -100,7 +100,7 @@ class StoryRunnerBuilder {
       });
     this.#context = context({
       stdin: {
-        contents: `export { executeStory } from '../../src/learn/simulation/story/story.ts';
+        contents: `export { executeStory } from '../../src/simulator/stories/story.ts';
           export { recordScenes } from '../../src/programs/book/stories/scenes.ts';
           export { executeTextbookStory } from '../../src/learn/textbook/story.ts';`,
         resolveDir: import.meta.dirname,

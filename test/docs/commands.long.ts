@@ -36,7 +36,7 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   'npm run bench -- --store --delay 20 --rounds 3': 'it takes minutes; bench.long.ts does less',
   'npm run bench -- --leaderless': 'it is a benchmark, and needs an idle machine',
   'npm run bench -- --store --against etcd': 'it needs etcd',
-  'npm run explore -- --leaderless': 'it takes minutes; leaderless/explorer.test.ts does less',
+  'npm run explore -- --leaderless': 'it takes minutes; epaxos/explorer.test.ts does less',
   'npm run explore -- --deviations 2 --master': 'it takes minutes; deviations.long.ts does less',
   'node inspect src/programs/story/story.ts test/stories/02-duel.txt':
     'it is interactive, and needs Node 22.18',
@@ -47,7 +47,7 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   'node --import tsx client.ts A plum': 'it needs an edit of server.ts',
   'node --import tsx client.ts B pear': 'it needs an edit of server.ts',
   'git checkout server.ts': 'it needs the history',
-  'git checkout server.ts src/learn/simulation/my-layer.ts': 'it needs the history',
+  'git checkout server.ts src/layers/my-layer.ts': 'it needs the history',
   // `package.long.ts` runs these on free ports.
   'node --import tsx test/examples/last-seat.ts A plum': 'it runs until it is stopped',
   'node --import tsx test/examples/last-seat.ts B pear': 'it runs until it is stopped',
@@ -93,7 +93,7 @@ const TRACED = [
 
 /** The setup steps that a page describes only in prose, by page and by the command they precede. */
 const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
-  'src/beyond/http/README.adoc': {
+  'src/docs/http-api.adoc': {
     'curl -X PUT -d "dark blue" localhost:8001/kv/color': [
       START_B_C_LIKE_A,
       'curl -f --retry 99 --retry-delay 1 --retry-all-errors localhost:8001/health',
@@ -102,9 +102,9 @@ const SETUP_STEPS: Readonly<Record<string, Readonly<Record<string, readonly stri
   'src/docs/state-file.adoc': {
     'npm run journal -- journals/A.journal': [START_B_C_LIKE_A, client('A hello')],
   },
-  'src/learn/diagram/README.adoc': { 'npm run diagram -- a.ndjson b.ndjson c.ndjson': TRACED },
-  'src/programs/README.adoc': { [client('A hello')]: start('ABC') },
-  'src/trace/README.adoc': { 'npm run check -- a.ndjson b.ndjson c.ndjson': TRACED },
+  'src/docs/diagrams.adoc': { 'npm run diagram -- a.ndjson b.ndjson c.ndjson': TRACED },
+  'src/docs/programs.adoc': { [client('A hello')]: start('ABC') },
+  'src/docs/traces.adoc': { 'npm run check -- a.ndjson b.ndjson c.ndjson': TRACED },
 };
 
 /**

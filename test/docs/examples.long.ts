@@ -1,6 +1,6 @@
 /**
  * Tests that the example layers in `examples/` behave as the book says. Also tests
- * `src/learn/simulation/my-layer.ts`, the template for new layers.
+ * `src/layers/my-layer.ts`, the template for new layers.
  */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
@@ -8,23 +8,23 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { transformSync } from 'esbuild';
-import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import type { Link } from '../../src/chain.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
+import { MyLayer } from '../../src/layers/my-layer.ts';
 import {
   buildProtocol,
   type Design,
   NAIVE_DESIGN,
   PAXOS_DESIGN,
 } from '../../src/learn/invent/designs.ts';
-import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { MyLayer } from '../../src/learn/simulation/my-layer.ts';
-import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
-import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
-import { run as simulate } from '../../src/learn/simulation/run.ts';
-import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
-import { World } from '../../src/learn/simulation/world.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
+import { run as simulate } from '../../src/simulator/run.ts';
+import { generateSchedule } from '../../src/simulator/schedules/schedule.ts';
+import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
+import { RELIABLE_NETWORK } from '../../src/simulator/world/network.ts';
+import { MasterReplica, PlainReplica } from '../../src/simulator/world/replicas.ts';
+import { World } from '../../src/simulator/world/world.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
 import { ByMyRules } from '../examples/by-my-rules.ts';
 import { Flexible } from '../examples/flexible.ts';
 import { History } from '../examples/history.ts';

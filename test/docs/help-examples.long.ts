@@ -14,8 +14,8 @@ import { assertFitsTerminal, runAsIfInTerminal } from '../support/terminal-width
 const IN_THE_BOOK = 'it is slow, and commands.long.ts runs it';
 /** Examples that this test does not run, and why. */
 const NOT_RUN: Readonly<Record<string, string>> = {
-  'npm test -- src/trouble': 'it runs tests',
-  'npm run test:long -- src/trouble': 'it runs tests',
+  'npm test -- src/layers/lost-disk': 'it runs tests',
+  'npm run test:long -- src/layers/lost-disk': 'it runs tests',
   'npm run rewrite && git diff': 'it changes the sources; rewrite.long.ts runs it in a copy',
   'npm run mutate -- src/update-queue.ts': 'it takes minutes; mutants.long.ts does less',
   'npm run bench': 'it takes minutes; bench.long.ts does less',

@@ -23,7 +23,7 @@ longTest('each module on the page exports exactly the values listed for it', asy
   const rows = [...table.matchAll(/^\| `([a-z-]+)` \|([^|]*)\|/gm)];
   assert.notEqual(rows.length, 0, 'the page has no table of modules');
   for (const [, moduleName, names = ''] of rows) {
-    const exported = await import(projectUrl(`src/exports/${moduleName}.ts`).href);
+    const exported = await import(projectUrl(`src/library/exports/${moduleName}.ts`).href);
     assert.deepEqual(Object.keys(exported).sort(), (names.match(/\w+/g) ?? []).sort(), moduleName);
   }
 });

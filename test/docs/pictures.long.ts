@@ -6,12 +6,12 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, suite, test } from 'node:test';
 import { Acceptor, Learner, Proposer } from '../../src/composable-paxos.ts';
-import { THEMES } from '../../src/learn/diagram/palette.ts';
-import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
-import { ADDED_LAYERS } from '../../src/learn/simulation/story/earlier-words.ts';
+import { listFiles } from '../../src/io/cli/list-files.ts';
 import { HOLDER_WINDOW_MS, LEASE_WINDOW_MS, RENEW_AFTER_MS } from '../../src/master-strategy.ts';
-import { listFiles } from '../../src/programs/common/list-files.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
+import { ADDED_LAYERS } from '../../src/simulator/stories/earlier-words.ts';
+import { PlainReplica } from '../../src/simulator/world/replicas.ts';
+import { THEMES } from '../../src/trace/diagram/palette.ts';
 import {
   assertNoOverlap,
   assertShapesInsideSvg,

@@ -1,13 +1,13 @@
 /** Checks that the terminal lines shown in the book are lines that servers really print. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { TraceEvent } from '../../src/beyond/trace/events.ts';
-import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
-import { run as simulate } from '../../src/learn/simulation/run.ts';
-import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
-import { World } from '../../src/learn/simulation/world.ts';
-import { listFiles } from '../../src/programs/common/list-files.ts';
+import { listFiles } from '../../src/io/cli/list-files.ts';
+import { run as simulate } from '../../src/simulator/run.ts';
+import { generateSchedule } from '../../src/simulator/schedules/schedule.ts';
+import { PlainReplica } from '../../src/simulator/world/replicas.ts';
+import { World } from '../../src/simulator/world/world.ts';
 import { ConsoleLines } from '../../src/trace/console.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
 import { NO_COLOURS } from '../../src/trace/line.ts';
 import { NoShouting } from '../examples/no-shouting.ts';
 import { Tally } from '../examples/tally.ts';

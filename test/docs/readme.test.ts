@@ -7,10 +7,10 @@ import { existsSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { test } from 'node:test';
 import { convert, LoggerManager, MemoryLogger } from '@asciidoctor/core';
-import { validateTraceEvent } from '../../src/beyond/trace/events.ts';
+import { listFiles } from '../../src/io/cli/list-files.ts';
 import { GOALS } from '../../src/learn/playground/goals.ts';
-import { ALL_BUGS } from '../../src/learn/simulation/broken/all.ts';
-import { listFiles } from '../../src/programs/common/list-files.ts';
+import { ALL_BUGS } from '../../src/simulator/bugs/all.ts';
+import { validateTraceEvent } from '../../src/trace/events.ts';
 import {
   CHAPTERS,
   CODE_SPANS,
@@ -134,18 +134,6 @@ test('every file path and identifier that the book mentions exists', () => {
     [],
     'the book mentions names that occur in no source file',
   );
-});
-
-test('the map of the source names every file of parts II and III', () => {
-  for (const folder of ['src/beyond/store', 'src/beyond/leaderless']) {
-    const names = listFiles(join(PROJECT, folder), '.ts');
-    const page = readBookFile('src/README.adoc');
-    assert.deepEqual(
-      names.filter((name) => !page.includes(`link:${posix.relative('src', folder)}/${name}[`)),
-      [],
-      `src/README.adoc has no row for these files of ${folder}`,
-    );
-  }
 });
 
 test('the goals, stories and broken rules in the book exist', () => {

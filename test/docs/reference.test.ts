@@ -3,19 +3,18 @@
 import assert from 'node:assert/strict';
 import { join, posix } from 'node:path';
 import { test } from 'node:test';
-import '../../src/beyond/register-all.ts';
+import '../../src/trace/all-modes.ts';
 import { CHAIN_EXTENSIONS } from '../../src/chain.ts';
-import { listFiles } from '../../src/programs/common/list-files.ts';
 import {
   Failure,
   RECOVERY_GUIDE,
   SPLIT_BRAIN_GUIDE,
   TROUBLESHOOTING_GUIDE,
   UsageError,
-} from '../../src/shell/runtime/failure.ts';
-import { parseStateFile } from '../../src/shell/storage/json-state-file.ts';
+} from '../../src/io/cli/failure.ts';
+import { listFiles } from '../../src/io/cli/list-files.ts';
+import { parseStateFile } from '../../src/io/disk/json-state-file.ts';
 import { readServerState, stateAfterDiskLoss } from '../../src/state.ts';
-import { listDocumentedConstants } from '../lab/rewrite/timers.ts';
 import { LISTINGS, readBookFile, SCRIPTS } from '../support/book.ts';
 import { run } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
@@ -67,7 +66,10 @@ test('the commands page lists the exit codes that the code defines', () => {
     const names = readBookFile(file).match(/(?<=const )\w+_EXIT_CODE\b/g) ?? [];
     codes.push(...names.map((name) => evaluateConstant(file, name)));
   }
-  const signalBase = evaluateConstant('src/shell/plain-server.ts', 'SIGNAL_EXIT_CODE_BASE');
+  const signalBase = evaluateConstant(
+    'src/programs/server/plain-server.ts',
+    'SIGNAL_EXIT_CODE_BASE',
+  );
   assert.deepEqual(firstColumn(readTable(COMMANDS, 'exit-codes')), [
     ...codes.toSorted((a, b) => a - b).map(String),
     `${signalBase} + n`,
@@ -96,30 +98,6 @@ test('the state file page lists every field of a state', () => {
   assert.deepEqual(firstColumn(readTable(STATE_FILE, 'fields')), fields);
 });
 
-// Timers and limits.
-
-/** Constants that are named like limits, but that no user can reach or needs to know. */
-const INTERNAL_CONSTANTS = [
-  'MAX_STORED_NUMBER in src/fields.ts', // only validates files
-  'MAX_MS in src/replica-events.ts', // only validates traces
-  'MAX_FORWARD_ATTEMPTS in src/client/forwarding.ts', // the ratio of two documented values
-  'MAX_REMEMBERED_LINKS in src/trouble/link-check.ts', // the size of a cache
-];
-
-test('the timers page lists every timer and limit of the basic server', () => {
-  const documented = listDocumentedConstants();
-  const defined = ['src', 'src/client', 'src/trouble'].flatMap(sourcesIn).flatMap((file) => {
-    const names = readBookFile(file).match(/(?<=^(?:export )?const )(?:MAX_\w+|\w+_MS)\b/gm) ?? [];
-    return names.map((name) => `${name} in ${file}`);
-  });
-  assert.notEqual(defined.length, 0);
-  assert.deepEqual(
-    defined.filter((constant) => ![...documented, ...INTERNAL_CONSTANTS].includes(constant)),
-    [],
-    'give each of these constants a row in src/docs/timers-and-limits.adoc',
-  );
-});
-
 // Operations.
 
 const headingsOf = (page: string): string[] => readBookFile(page).match(/(?<=^=+ ).+/gm) ?? [];
@@ -130,11 +108,8 @@ test('each section that an error message quotes is a heading of its page', () =>
     SPLIT_BRAIN_GUIDE,
     TROUBLESHOOTING_GUIDE,
   };
-  const folders = ['shell', 'shell/storage', 'programs', 'programs/common'];
-  const paths = [...folders, 'beyond/shell', 'beyond/library', 'beyond/store'];
-  const source = paths
-    .flatMap((path) => sourcesIn(`src/${path}`))
-    .map(readBookFile)
+  const source = listFiles(join(PROJECT, 'src'), '.ts', { recursive: true })
+    .map((name) => readBookFile(`src/${name}`))
     .join('\n');
   const quotes = [...source.matchAll(/"([^"\n]+)" in (?:\$\{(\w+_GUIDE)\}|(src\S+\.adoc))/g)];
   assert.notEqual(quotes.length, 0);

@@ -3,17 +3,17 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { findStoreContradiction } from '../../src/learn/checker/store-history.ts';
-import { buildDiagram } from '../../src/learn/diagram/diagram.ts';
-import { layOut } from '../../src/learn/diagram/layout.ts';
-import { buildPageData } from '../../src/learn/diagram/page.ts';
-import { searchWithDeviations } from '../../src/learn/simulation/explorer/deviations.ts';
 import { buildDeviationScenario } from '../../src/programs/explore/deviations.ts';
+import { searchWithDeviations } from '../../src/simulator/explorer/deviations.ts';
+import { findStoreContradiction } from '../../src/trace/checker/store-history.ts';
+import { buildDiagram } from '../../src/trace/diagram/diagram.ts';
+import { layOut } from '../../src/trace/diagram/layout.ts';
+import { buildPageData } from '../../src/trace/diagram/page.ts';
 import { Program } from '../support/processes.ts';
 import { id, TraceBuilder, update } from '../support/trace-builder.ts';
 import { toNdjson, writeFiles } from '../support/trace-files.ts';
 
-const SEARCH = '../../src/learn/simulation/explorer/breadth-first-search.ts';
+const SEARCH = '../../src/simulator/explorer/breadth-first-search.ts';
 
 function runInHeap(megabytes: number, program: string, ...args: readonly string[]) {
   // As on a small machine, the young generation is small too. By default it may exceed this heap.
@@ -72,7 +72,7 @@ test('check --store and diagram handle a rotated trace that is larger than the h
   writeFileSync(`${path}.1`, toNdjson(trace.events.slice(0, -1)));
   assert.match((await runInHeap(64, 'check/check.ts', '--store', path)).stdout, /the same log/);
   const draw = (megabytes: number, ...args: string[]) =>
-    runInHeap(megabytes, 'diagram.ts', path, '-o', `${path}.svg`, ...args);
+    runInHeap(megabytes, 'diagram/diagram.ts', path, '-o', `${path}.svg`, ...args);
   assert.match((await draw(64)).stderr, /too large to draw in full \(81 MB\)/);
   assert.match((await draw(64, '--from', '0s', '--to', '99s')).stderr, /choose a shorter one/);
   assert.equal((await draw(64, '--from', '0s', '--to', '1s')).code, 0);

@@ -6,18 +6,18 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { Journal } from '../../src/beyond/store/journal.ts';
-import { JournalLineEncoder } from '../../src/beyond/store/journal-lines.ts';
-import { executeStory } from '../../src/learn/simulation/story/story.ts';
+import { parseJson } from '../../src/io/cli/lenient-json.ts';
+import { checkLineLength, createLineReader } from '../../src/io/cli/line-input.ts';
+import { readStreamLines } from '../../src/io/cli/text-file.ts';
+import { parseStateFile } from '../../src/io/disk/json-state-file.ts';
+import { readTraces } from '../../src/io/trace-files/read-traces.ts';
+import { readHistory } from '../../src/programs/check/read-history.ts';
 import { promptForValues } from '../../src/programs/client/prompt.ts';
 import { ClusterPrompt } from '../../src/programs/cluster/prompt.ts';
-import { checkLineLength, createLineReader } from '../../src/programs/common/line-input.ts';
-import { readHistory } from '../../src/programs/common/read-history.ts';
-import { readTraces } from '../../src/programs/common/read-traces.ts';
 import { promptForCommands } from '../../src/programs/story/prompt.ts';
-import { parseJson } from '../../src/shell/runtime/lenient-json.ts';
-import { readStreamLines } from '../../src/shell/runtime/text-file.ts';
-import { parseStateFile } from '../../src/shell/storage/json-state-file.ts';
+import { executeStory } from '../../src/simulator/stories/story.ts';
+import { Journal } from '../../src/store/journal/journal.ts';
+import { JournalLineEncoder } from '../../src/store/journal/journal-lines.ts';
 import { longTest } from '../support/extent.ts';
 import { NEEDS_SPECIAL_FILES } from '../support/platform.ts';
 import { Program, run, temporaryDirectory } from '../support/processes.ts';
@@ -157,7 +157,7 @@ longTest('a program reads a pipe, but not an endless one', NEEDS_SPECIAL_FILES, 
   assert.match(await pipe(lines, 'client.ts', 'A', 'x', '--cluster'), tooLong);
   assert.match(await pipe(lines, 'src/programs/story/story.ts'), tooLong);
   assert.match(await pipe(lines, 'src/programs/exercises/exercises.ts'), tooLong);
-  assert.match(await pipe(lines, 'src/programs/journal.ts'), /line 1 is corrupt/);
+  assert.match(await pipe(lines, 'src/programs/journal/journal.ts'), /line 1 is corrupt/);
   assert.match(
     await pipe(`echo '{"A":1,"A":2}'`, 'client.ts', 'A', 'x', '--cluster'),
     /duplicate key/,

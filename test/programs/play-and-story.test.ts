@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { suite, type TestContext, test } from 'node:test';
-import { executeStory } from '../../src/learn/simulation/story/story.ts';
 import { promptForCommands } from '../../src/programs/story/prompt.ts';
 import { runQuiz } from '../../src/programs/story/quiz.ts';
+import { executeStory } from '../../src/simulator/stories/story.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
 
 const STORY = 'src/programs/story/story.ts';

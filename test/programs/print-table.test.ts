@@ -1,7 +1,7 @@
 /** Tests the layout of the tables of measurements. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatTable } from '../../src/programs/common/print-table.ts';
+import { formatTable } from '../../src/programs/print-table.ts';
 
 const ROWS = [
   ['ms', 'default', 'b', 'MyStrategy'],

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { isLease } from '../../src/chain.ts';
 import { MAX_VALUE_BYTES } from '../../src/fields.ts';
-import { transpileText } from '../lab/transpile.ts';
 import {
   type Cluster,
   client,
@@ -19,6 +18,7 @@ import {
   startCluster,
   temporaryDirectory,
 } from '../support/processes.ts';
+import { transpileText } from '../tools/transpile.ts';
 
 suite('The client', () => {
   test('sends values with any characters, up to the size limit, intact', async (t) => {
@@ -242,9 +242,9 @@ suite('Server shutdown', () => {
     const cluster = await prepareCluster(t, { uids: ['A'] });
     const file = join(cluster.directory, 'leaving.mjs');
     const source = `
-      import { PlainReplica } from "./src/learn/simulation/replicas.ts";
-      import { readPlainOptions } from "./src/shell/plain-options.ts";
-      import { PlainServer } from "./src/shell/plain-server.ts";
+      import { PlainReplica } from "./src/simulator/world/replicas.ts";
+      import { readPlainOptions } from "./src/programs/server/plain-options.ts";
+      import { PlainServer } from "./src/programs/server/plain-server.ts";
       const options = await readPlainOptions(process.argv.slice(2));
       await new (class extends PlainServer { onStarted() { this.leave(); } })(options)
         .run(class extends PlainReplica { retire() {} });`;
@@ -317,7 +317,7 @@ test('a flood of rejected datagrams is rate-limited in the trace', async (t) => 
 
 test('simulate --break exits with 1 if the injected bug causes no violation', async () => {
   const { code, stdout } = await run(
-    'src/programs/simulate.ts',
+    'src/programs/simulate/simulate.ts',
     '--break',
     'first-value',
     '--seed',
@@ -329,7 +329,7 @@ test('simulate --break exits with 1 if the injected bug causes no violation', as
 });
 
 test('simulate --break suggests the closest name for an unknown rule', async () => {
-  const exit = await run('src/programs/simulate.ts', '--break', 'amnesa');
+  const exit = await run('src/programs/simulate/simulate.ts', '--break', 'amnesa');
   assertFails(
     exit,
     2,
@@ -340,13 +340,15 @@ test('simulate --break suggests the closest name for an unknown rule', async () 
 test('simulate refuses to start if its trace would overwrite an unrelated file', async (t) => {
   const cwd = temporaryDirectory(t);
   writeFileSync(join(cwd, 'violation.ndjson'), 'my notes\n');
-  const exit = await new Program('src/programs/simulate.ts', ['--seed', '1'], { cwd }).end();
+  const exit = await new Program('src/programs/simulate/simulate.ts', ['--seed', '1'], {
+    cwd,
+  }).end();
   assertFails(exit, 1, /violation\.ndjson exists, and is not the trace of an earlier run/);
   assert.equal(exit.stdout, '');
 });
 
 test('a program terminates with SIGINT when its stdout pipe is closed', async () => {
-  const program = new Program('src/programs/simulate.ts', ['--seeds', '1-5']);
+  const program = new Program('src/programs/simulate/simulate.ts', ['--seeds', '1-5']);
   program.closeStdout();
   const { signal, stderr } = await program.end();
   assert.deepEqual([signal, stderr], ['SIGINT', '']);

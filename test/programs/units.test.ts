@@ -1,7 +1,7 @@
 /** Tests that the refusal of a duration or a size names its unit. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { StoryInterpreter } from '../../src/learn/simulation/story/story.ts';
+import { StoryInterpreter } from '../../src/simulator/stories/story.ts';
 import { quickSample } from '../support/extent.ts';
 import { run } from '../support/processes.ts';
 
@@ -11,12 +11,12 @@ const CASES = [
   ['server.ts', 'A --heartbeats --lease 5', 'milliseconds'],
   ['server.ts', 'A --trace a.ndjson --trace-limit 1GB', 'megabytes'],
   ['src/programs/conform/conform.ts', '--timeout 5s x', 'seconds'],
-  ['src/programs/simulate.ts', '--for 5m', 'seconds'],
-  ['src/programs/simulate.ts', '--seconds 5m', 'seconds'],
-  ['test/lab/bench/bench.ts', '--store --delay 5s', 'milliseconds'],
-  ['test/lab/bench/bench.ts', '--store --seconds 5m', 'seconds'],
-  ['test/lab/bench/bench.ts', '--turns --value-length 1k', 'characters'],
-  ['test/lab/chaos/chaos.ts', '--seconds 5m', 'seconds'],
+  ['src/programs/simulate/simulate.ts', '--for 5m', 'seconds'],
+  ['src/programs/simulate/simulate.ts', '--seconds 5m', 'seconds'],
+  ['src/programs/bench/bench.ts', '--store --delay 5s', 'milliseconds'],
+  ['src/programs/bench/bench.ts', '--store --seconds 5m', 'seconds'],
+  ['src/programs/bench/bench.ts', '--turns --value-length 1k', 'characters'],
+  ['src/programs/chaos/chaos.ts', '--seconds 5m', 'seconds'],
 ] as const;
 
 for (const [program, args, unit] of quickSample(CASES, 2)) {

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { compareLogs, TracedLog } from '../../src/learn/checker/compare-logs.ts';
-import { Invariants } from '../../src/learn/checker/invariants/checker.ts';
-import { MAX_REMEMBERED_ENTRIES } from '../../src/learn/checker/invariants/observed-run.ts';
+import { compareLogs, TracedLog } from '../../src/trace/checker/compare-logs.ts';
+import { Invariants } from '../../src/trace/checker/invariants/checker.ts';
+import { MAX_REMEMBERED_ENTRIES } from '../../src/trace/checker/invariants/observed-run.ts';
 import { ResumeTracker } from '../../src/trace/fold.ts';
 import { Program, run } from '../support/processes.ts';
 import { id, LEASE_LAYERS, TraceBuilder, update } from '../support/trace-builder.ts';
@@ -94,7 +94,10 @@ test('check and diagram name the clocks when they report two masters', async (t)
   const [path = ''] = writeFiles(t, trace.events);
   const note = /both act as master.*\nnote: if the clocks/;
   assert.match((await run(CHECK, path)).stdout, note);
-  assert.match((await run('src/programs/diagram.ts', path, '-o', `${path}.html`)).stdout, note);
+  assert.match(
+    (await run('src/programs/diagram/diagram.ts', path, '-o', `${path}.html`)).stdout,
+    note,
+  );
   assert.match(readFileSync(`${path}.html`, 'utf8'), /; if the clocks/);
 });
 

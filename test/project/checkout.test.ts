@@ -25,7 +25,7 @@ function readProjectFile(path: string): string {
 longTest('the server, client and journal programs print the package version with --version', () => {
   const lock = JSON.parse(readProjectFile('package-lock.json'));
   assert.deepEqual([lock.version, lock.packages[''].version], [manifest.version, manifest.version]);
-  const programs = ['client.ts', 'src/programs/journal.ts'].map(nodeArgumentsFor);
+  const programs = ['client.ts', 'src/programs/journal/journal.ts'].map(nodeArgumentsFor);
   // Recent releases of Node run TypeScript without tsx.
   const direct = Reflect.get(process.features, 'typescript') ? [['server.ts'], ['client.ts']] : [];
   for (const program of [['--import', 'tsx', 'server.ts'], ...direct, ...programs]) {
@@ -102,7 +102,7 @@ longTest('a wrapper script that imports server.ts continues once the server runs
 longTest(
   'CommonJS and classic scripts can load the simulator, despite the await in server.ts',
   () => {
-    const file = './src/learn/simulation/replicas.ts';
+    const file = './src/simulator/world/replicas.ts';
     const script = `require('tsx/cjs'); console.log(require('${file}').PlainReplica.name)`;
     const options = { cwd: PROJECT, encoding: 'utf8' } as const;
     const { stdout, stderr } = spawnSync(process.execPath, ['--eval', script], options);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { join, posix } from 'node:path';
 import { test } from 'node:test';
-import { listFiles } from '../../src/programs/common/list-files.ts';
+import { listFiles } from '../../src/io/cli/list-files.ts';
 import { openInEditor } from '../support/language-server.ts';
 import { PROJECT } from '../support/project.ts';
 import { readSourceFile } from '../support/sources.ts';

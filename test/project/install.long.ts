@@ -12,11 +12,11 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { swapIn } from '../lab/package/swap.ts';
 import { copySources } from '../programs/book/project-copy.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
 import { readSourceFile } from '../support/sources.ts';
+import { swapIn } from '../tools/package/swap.ts';
 
 const { dependencies } = JSON.parse(readSourceFile('package.json'));
 const BUILD_PACKAGES = [...Object.keys(dependencies), 'typescript', '@types'];
@@ -36,7 +36,7 @@ function createCheckout(t: TestContext, packages: readonly string[]) {
   };
   /** Runs `prepare` as `npm install` in the checkout does. */
   const prepare = (variables: object = {}) =>
-    shell('node test/lab/package/prepare.mjs', { npm_command: 'install', ...variables });
+    shell('node test/tools/package/prepare.mjs', { npm_command: 'install', ...variables });
   return { root, prepare, npm: (args: string) => shell(`npm ${args} --offline --no-audit`) };
 }
 
@@ -45,7 +45,7 @@ test('an install in a checkout builds the package', (t) => {
   const { status, stderr } = prepare({ TMPDIR: join(root, 'node_modules') }); // as pnpm sets it
   assert.deepEqual([status, stderr], [0, '']);
   assert.ok(existsSync(join(root, 'dist/types/src/chain.ts')));
-  assert.ok(existsSync(join(root, 'dist/src/exports/testing.cjs')));
+  assert.ok(existsSync(join(root, 'dist/src/library/exports/testing.cjs')));
 });
 
 /** Writes these files to a new folder of `root`, and returns the folder's path. */
@@ -59,7 +59,7 @@ function writeFolder(root: string, name: string, files: Readonly<Record<string, 
 test('a build that fails at its last step has not touched dist/, and leaves nothing', (t) => {
   const { root, prepare } = createCheckout(t, BUILD_PACKAGES);
   const dist = writeFolder(root, 'dist', { 'chain.js': 'in use' });
-  writeFileSync(join(root, 'src/exports/index.ts'), "throw new Error('cannot load');");
+  writeFileSync(join(root, 'src/library/exports/index.ts'), "throw new Error('cannot load');");
   const before = readdirSync(root);
   const { status, stderr } = prepare({ npm_command: 'pack' });
   assert.equal(status, 1);

@@ -10,35 +10,35 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import fc, { type Arbitrary } from 'fast-check';
-import { decodeDatagram, encodeDatagram } from '../../src/beyond/datagrams.ts';
-import { Journal } from '../../src/beyond/store/journal.ts';
-import { filler } from '../../src/beyond/store/journal-lines.ts';
-import { KeyValue } from '../../src/beyond/store/key-value.ts';
-import { digestOf } from '../../src/beyond/store/links.ts';
-import { combineDigests, SnapshotReader, SnapshotWriter } from '../../src/beyond/store/snapshot.ts';
-import { MAX_ANSWER_LENGTH, quoteWord, splitWords } from '../../src/beyond/store/state-machine.ts';
-import { encodeTraceLine } from '../../src/beyond/trace/format.ts';
 import { EMPTY_CHAIN } from '../../src/chain.ts';
-import { ANY_UID } from '../../src/checks/shapes.ts';
-import { buildDiagram, findFirstViolations } from '../../src/learn/diagram/diagram.ts';
-import { renderMermaid } from '../../src/learn/diagram/mermaid.ts';
+import { Failure } from '../../src/io/cli/failure.ts';
+import { parseJson } from '../../src/io/cli/lenient-json.ts';
+import { formatAddress, parseCluster } from '../../src/io/cluster.ts';
+import { JsonStateFile, parseStateFile } from '../../src/io/disk/json-state-file.ts';
+import { readTraces } from '../../src/io/trace-files/read-traces.ts';
 import { parseScript } from '../../src/learn/playground/script.ts';
 import { encodeStoryFragment, parseFragment } from '../../src/learn/playground/share.ts';
+import type { Message } from '../../src/messages.ts';
 import {
   escapeStoryLine,
   escapeStoryValue,
   unescapeStoryValue,
-} from '../../src/learn/simulation/story/escaping.ts';
-import { executeStory } from '../../src/learn/simulation/story/story.ts';
-import { formatVerdict } from '../../src/learn/simulation/story/verdict.ts';
-import type { Message } from '../../src/messages.ts';
-import { readTraces } from '../../src/programs/common/read-traces.ts';
-import { formatAddress, parseCluster } from '../../src/shell/config/cluster.ts';
-import { Failure } from '../../src/shell/runtime/failure.ts';
-import { parseJson } from '../../src/shell/runtime/lenient-json.ts';
-import { JsonStateFile, parseStateFile } from '../../src/shell/storage/json-state-file.ts';
+} from '../../src/simulator/stories/escaping.ts';
+import { executeStory } from '../../src/simulator/stories/story.ts';
+import { formatVerdict } from '../../src/simulator/stories/verdict.ts';
 import { readServerState, type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
+import { Journal } from '../../src/store/journal/journal.ts';
+import { filler } from '../../src/store/journal/journal-lines.ts';
+import { combineDigests, SnapshotReader, SnapshotWriter } from '../../src/store/log/snapshot.ts';
+import { KeyValue } from '../../src/store/machine/key-value.ts';
+import { MAX_ANSWER_LENGTH, quoteWord, splitWords } from '../../src/store/machine/state-machine.ts';
+import { digestOf } from '../../src/store/messages/links.ts';
+import { decodeDatagram, encodeDatagram } from '../../src/trace/all-datagrams.ts';
+import { buildDiagram, findFirstViolations } from '../../src/trace/diagram/diagram.ts';
+import { renderMermaid } from '../../src/trace/diagram/mermaid.ts';
+import { encodeTraceLine } from '../../src/trace/format.ts';
 import { printable } from '../../src/trace/printable.ts';
+import { ANY_UID } from '../../src/validation/shapes.ts';
 import { eventsOfStory } from '../support/diagram-inputs.ts';
 import { quickOrLong } from '../support/extent.ts';
 import {

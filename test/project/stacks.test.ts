@@ -1,10 +1,10 @@
 /** Tests the other stacks that need a layer which is added to `server.ts`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import * as defaults from '../../src/beyond/default-replicas.ts';
-import { replicaFor } from '../../src/beyond/shell/replica-for.ts';
-import { selectReplicaClass } from '../../src/beyond/store/replicas.ts';
-import * as server from '../../src/learn/simulation/replicas.ts';
+import * as defaults from '../../src/layers/default-replicas.ts';
+import { replicaFor } from '../../src/programs/server/replica-for.ts';
+import * as server from '../../src/simulator/world/replicas.ts';
+import { selectReplicaClass } from '../../src/store/replicas.ts';
 
 /** Each class of `server.ts`, its copy, and the flags that select it. */
 const STACKS = [
@@ -33,7 +33,7 @@ test('the default replica classes have the layers of server.ts', () => {
     const [expected, actual] = [classesOf(Replica), classesOf(Default)];
     assert.ok(
       `${actual}` === `${expected}`,
-      'give server.ts and src/beyond/default-replicas.ts the same layers:\n' +
+      'give server.ts and src/layers/default-replicas.ts the same layers:\n' +
         `server.ts has ${expected.join(' ')}\nthe copy has  ${actual.join(' ')}`,
     );
   }
@@ -55,7 +55,7 @@ test('the replica classes for --store and --members have the layers of server.ts
     ),
   );
   const remedy =
-    'add the layer in src/beyond/store/replicas.ts or, if it does not belong there, ' +
+    'add the layer in src/store/replicas.ts or, if it does not belong there, ' +
     'to LEFT_OUT in test/project/stacks.test.ts';
   assert.ok(gaps.length === 0, [`${remedy}:`, ...gaps].join('\n'));
 });

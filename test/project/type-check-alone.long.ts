@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { test } from 'node:test';
-import { listFiles } from '../../src/programs/common/list-files.ts';
+import { listFiles } from '../../src/io/cli/list-files.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
 import { readCodeWithoutComments, readSourceFile } from '../support/sources.ts';

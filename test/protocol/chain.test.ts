@@ -1,7 +1,6 @@
 /** Tests the chain's deduplication of requests, including evicted clients, and its digest. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { applyLink, digestOf } from '../../src/beyond/store/links.ts';
 import {
   type ChainState,
   EMPTY_CHAIN,
@@ -9,6 +8,7 @@ import {
   type RequestId,
   requestStatusOf,
 } from '../../src/chain.ts';
+import { applyLink, digestOf } from '../../src/store/messages/links.ts';
 
 function requestId(client: number, since: number, number = 1): RequestId {
   return `${client.toString(16).padStart(16, '0')}-${since}-${number}`;

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClientLink } from '../../src/chain.ts';
-import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
+import { PlainReplica } from '../../src/simulator/world/replicas.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
 /** Starts a replica with a layer that keeps `data`. */

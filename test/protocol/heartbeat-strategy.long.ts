@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Uid } from '../../src/composable-paxos.ts';
-import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
+import { RELIABLE_NETWORK } from '../../src/simulator/world/network.ts';
 import { HeartbeatCluster } from '../support/heartbeat-cluster.ts';
 import { seeds } from '../support/seeds.ts';
 

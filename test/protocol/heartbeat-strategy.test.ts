@@ -1,17 +1,17 @@
 /** Tests `HeartbeatLeases`, its flags, and what it leaves in traces and diagrams. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { validateClusterName } from '../../src/datagrams.ts';
 import { DEFAULT_WINDOW_MS } from '../../src/heartbeat-strategy.ts';
-import { buildDiagram, findFirstViolations } from '../../src/learn/diagram/diagram.ts';
-import { HeartbeatReplica, MasterReplica } from '../../src/learn/simulation/replicas.ts';
+import type { ReplicaClass, ServerWarning } from '../../src/io/host/base-server.ts';
+import { watchLapses } from '../../src/io/host/lease-lapses.ts';
 import { ELECTION_JITTER_MS, LEASE_WINDOW_MS } from '../../src/master-strategy.ts';
-import type { ReplicaClass, ServerWarning } from '../../src/shell/base-server.ts';
-import { watchLapses } from '../../src/shell/lease-lapses.ts';
-import { readPlainOptions } from '../../src/shell/plain-options.ts';
-import { PlainServer } from '../../src/shell/plain-server.ts';
-import { adviceForWarning } from '../../src/shell/startup-errors.ts';
+import { readPlainOptions } from '../../src/programs/server/plain-options.ts';
+import { PlainServer } from '../../src/programs/server/plain-server.ts';
+import { adviceForWarning } from '../../src/programs/server/startup-errors.ts';
+import { HeartbeatReplica, MasterReplica } from '../../src/simulator/world/replicas.ts';
+import { buildDiagram, findFirstViolations } from '../../src/trace/diagram/diagram.ts';
 import { withoutHeartbeats } from '../../src/trace/heartbeats.ts';
-import { validateClusterName } from '../../src/wire/datagrams.ts';
 import { HeartbeatCluster } from '../support/heartbeat-cluster.ts';
 import { POLL_INTERVAL_MS } from '../support/timers.ts';
 

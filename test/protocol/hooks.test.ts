@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import type { ClientLink, Link } from '../../src/chain.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { Queue } from '../../src/contracts.ts';
-import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import type { PeerMessage, PrepareOrAccept } from '../../src/messages.ts';
 import type { Constructor } from '../../src/replicated-value.ts';
+import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
 import { quickOrLong } from '../support/extent.ts';
 import { runSeeds } from '../support/run-seeds.ts';
 

@@ -5,17 +5,17 @@
 
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { chainOf, digestOf } from '../../src/beyond/store/links.ts';
-import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { EMPTY_CHAIN } from '../../src/chain.ts';
-import { MAX_INSTANCE_LEAP, MAX_NUMBER_LEAP } from '../../src/checks/plausibility.ts';
 import type { ProposalId, Uid } from '../../src/composable-paxos.ts';
 import { MAX_NUMBER } from '../../src/fields.ts';
-import type { VirtualDisk } from '../../src/learn/simulation/disk.ts';
-import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
-import { World } from '../../src/learn/simulation/world.ts';
 import { clusterName, type PeerMessage } from '../../src/messages.ts';
+import type { VirtualDisk } from '../../src/simulator/world/disk.ts';
+import { MasterReplica, PlainReplica } from '../../src/simulator/world/replicas.ts';
+import { World } from '../../src/simulator/world/world.ts';
 import { type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
+import { chainOf, digestOf } from '../../src/store/messages/links.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
+import { MAX_INSTANCE_LEAP, MAX_NUMBER_LEAP } from '../../src/validation/plausibility.ts';
 
 const UIDS = ['A', 'B', 'C'];
 /** The largest number that a forged message could make an acceptor of earlier versions promise. */

@@ -1,13 +1,13 @@
 /** Tests the cost of a change in instances, messages and disk writes, also under load. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { TraceEvent } from '../../src/beyond/trace/events.ts';
-import type { Operation } from '../../src/learn/checker/register-history.ts';
-import { Clients } from '../../src/learn/simulation/clients.ts';
-import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
-import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
-import { World } from '../../src/learn/simulation/world.ts';
+import { Clients } from '../../src/simulator/clients/clients.ts';
+import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
+import { RELIABLE_NETWORK } from '../../src/simulator/world/network.ts';
+import { MasterReplica, PlainReplica } from '../../src/simulator/world/replicas.ts';
+import { World } from '../../src/simulator/world/world.ts';
+import type { Operation } from '../../src/trace/checker/register-history.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
 import { quickOrLong } from '../support/extent.ts';
 
 interface Load {

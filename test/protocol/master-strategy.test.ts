@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EMPTY_CHAIN, type Link } from '../../src/chain.ts';
 import { UNTOUCHED } from '../../src/composable-paxos.ts';
-import { MasterReplica } from '../../src/learn/simulation/replicas.ts';
 import { CLOCK_POLL_MS, HOLDER_WINDOW_MS, LEASE_WINDOW_MS } from '../../src/master-strategy.ts';
 import type { Accept, PeerMessage } from '../../src/messages.ts';
+import { MasterReplica } from '../../src/simulator/world/replicas.ts';
 import type { ServerState } from '../../src/state.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 

@@ -1,14 +1,18 @@
 /**
  * Regression tests for the sixteen bugs of the original program that this project is based on. A
- * story shows each of the thirteen that are not here: see `test/lab/rewrite/story-bugs.ts`.
+ * story shows each of the thirteen that are not here: see `test/tools/rewrite/story-bugs.ts`.
  */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeDatagram, encodeDatagram, MAX_DATAGRAM_BYTES } from '../../src/beyond/datagrams.ts';
 import type { Environment } from '../../src/environment.ts';
-import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
+import { MasterReplica, PlainReplica } from '../../src/simulator/world/replicas.ts';
+import {
+  decodeDatagram,
+  encodeDatagram,
+  MAX_DATAGRAM_BYTES,
+} from '../../src/trace/all-datagrams.ts';
 
 test('original bug 12: an accept is rejected if its value is too large to fit in a promise', () => {
   const update = 'x'.repeat(MAX_DATAGRAM_BYTES - 200);

@@ -4,19 +4,19 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { HeartbeatStoreReplica, MasterStoreReplica } from '../../src/beyond/store/replicas.ts';
-import { type TraceEvent, validateTraceEvent } from '../../src/beyond/trace/events.ts';
 import { isUpdate, unbatchLink } from '../../src/chain.ts';
-import { FORWARD_RETRY_MS } from '../../src/client/forwarding.ts';
-import type { Outcome, SessionRequest } from '../../src/client/session.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import { DEFAULT_WINDOW_MS, HOLDER_SHARE } from '../../src/heartbeat-strategy.ts';
-import { createClientSession } from '../../src/learn/simulation/clients.ts';
-import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
-import { HeartbeatReplica, MasterReplica } from '../../src/learn/simulation/replicas.ts';
-import { World } from '../../src/learn/simulation/world.ts';
+import { FORWARD_RETRY_MS } from '../../src/layers/clients/forwarding.ts';
+import type { Outcome, SessionRequest } from '../../src/layers/clients/session.ts';
 import { LEASE_WINDOW_MS } from '../../src/master-strategy.ts';
+import { createClientSession } from '../../src/simulator/clients/clients.ts';
+import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
+import { RELIABLE_NETWORK } from '../../src/simulator/world/network.ts';
+import { HeartbeatReplica, MasterReplica } from '../../src/simulator/world/replicas.ts';
+import { World } from '../../src/simulator/world/world.ts';
+import { HeartbeatStoreReplica, MasterStoreReplica } from '../../src/store/replicas.ts';
+import { type TraceEvent, validateTraceEvent } from '../../src/trace/events.ts';
 import { quickOrLong } from '../support/extent.ts';
 
 const UIDS = ['A', 'B', 'C'];

@@ -5,21 +5,21 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EPAXOS_EVENT } from '../../src/beyond/leaderless/events.ts';
-import { LeaderlessReplica, ThriftyReplica } from '../../src/beyond/leaderless/replicas.ts';
-import { defineMachine, encodeCommand, READ } from '../../src/beyond/library/machine-definition.ts';
-import { nodeReplica } from '../../src/beyond/library/replica.ts';
-import * as stores from '../../src/beyond/store/replicas.ts';
-import type { SessionRequest } from '../../src/client/session.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
-import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
+import { EPAXOS_EVENT } from '../../src/epaxos/events.ts';
+import { LeaderlessReplica, ThriftyReplica } from '../../src/epaxos/replicas.ts';
+import type { SessionRequest } from '../../src/layers/clients/session.ts';
+import { defineMachine, encodeCommand, READ } from '../../src/library/layers/machine-definition.ts';
+import { nodeReplica } from '../../src/library/layers/replica.ts';
+import { parseMembersChange } from '../../src/simulator/stories/grammar.ts';
+import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
+import { RELIABLE_NETWORK } from '../../src/simulator/world/network.ts';
 import {
   HeartbeatReplica,
   MasterReplica,
   PlainReplica,
-} from '../../src/learn/simulation/replicas.ts';
-import { parseMembersChange } from '../../src/learn/simulation/story/grammar.ts';
+} from '../../src/simulator/world/replicas.ts';
+import * as stores from '../../src/store/replicas.ts';
 import { BusyCluster } from '../support/busy-cluster.ts';
 import { onlyWeeklyUnless, seeds } from '../support/seeds.ts';
 import { readSourceFile } from '../support/sources.ts';

@@ -1,9 +1,9 @@
 /** Tests the error messages for malformed datagrams, such as people write by hand. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeDatagram } from '../../src/beyond/datagrams.ts';
-import { excerpt } from '../../src/checks/mismatch.ts';
+import { decodeDatagram } from '../../src/trace/all-datagrams.ts';
 import { printable } from '../../src/trace/printable.ts';
+import { excerpt } from '../../src/validation/mismatch.ts';
 
 const UIDS = ['A', 'B', 'C'];
 const ROUND = { cluster: 'A B C', instanceNumber: 1, proposalId: { number: 2, uid: 'C' } };

@@ -3,15 +3,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ChainState, EMPTY_CHAIN, type Link } from '../../src/chain.ts';
-import { MAX_NUMBER_LEAP } from '../../src/checks/plausibility.ts';
-import { ClientAnswers } from '../../src/client/answers.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
-import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import { ClientAnswers } from '../../src/layers/clients/answers.ts';
+import { Rejoin } from '../../src/layers/lost-disk/rejoin-strategy.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
 import { BackoffResolution } from '../../src/resolution-strategy.ts';
+import { PlainReplica } from '../../src/simulator/world/replicas.ts';
 import { CatchUp } from '../../src/sync-strategy.ts';
-import { Rejoin } from '../../src/trouble/rejoin-strategy.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
+import { MAX_NUMBER_LEAP } from '../../src/validation/plausibility.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 import { SAVE_WITHIN_MS, SILENCE_MS } from '../support/timers.ts';
 

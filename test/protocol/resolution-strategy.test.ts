@@ -1,17 +1,17 @@
 /** Tests `BackoffResolution`: backoff and takeover in slow networks, and timer cleanup. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import { EMPTY_CHAIN, type Link } from '../../src/chain.ts';
-import { MAX_NUMBER_LEAP } from '../../src/checks/plausibility.ts';
-import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
-import { MasterReplica, PlainReplica } from '../../src/learn/simulation/replicas.ts';
-import { World } from '../../src/learn/simulation/world.ts';
 import { LEASE_WINDOW_MS } from '../../src/master-strategy.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
 import { BackoffResolution, RETRANSMIT_INTERVAL_MS } from '../../src/resolution-strategy.ts';
+import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
+import { RELIABLE_NETWORK } from '../../src/simulator/world/network.ts';
+import { MasterReplica, PlainReplica } from '../../src/simulator/world/replicas.ts';
+import { World } from '../../src/simulator/world/world.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
+import { MAX_NUMBER_LEAP } from '../../src/validation/plausibility.ts';
 import { Flexible } from '../examples/flexible.ts';
 import { BusyCluster } from '../support/busy-cluster.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';

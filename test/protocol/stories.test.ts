@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { executeStory, StoryInterpreter } from '../../src/learn/simulation/story/story.ts';
-import { testUpToDate } from '../lab/rewrite/derived-file.ts';
-import { listStories } from '../lab/rewrite/stories.ts';
-import { findStoriesWithoutTheirBug } from '../lab/rewrite/story-bugs.ts';
+import { executeStory, StoryInterpreter } from '../../src/simulator/stories/story.ts';
+import { testUpToDate } from '../tools/rewrite/derived-file.ts';
+import { listStories } from '../tools/rewrite/stories.ts';
+import { findStoriesWithoutTheirBug } from '../tools/rewrite/story-bugs.ts';
 
 testUpToDate(listStories());
 

@@ -1,8 +1,8 @@
 /** Tests what no story shows of `UpdateQueue`: its limits, and its shutdown order. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { REQUEST_EXPIRY_MS } from '../../src/client/requests.ts';
-import { PlainReplica } from '../../src/learn/simulation/replicas.ts';
+import { REQUEST_EXPIRY_MS } from '../../src/layers/clients/requests.ts';
+import { PlainReplica } from '../../src/simulator/world/replicas.ts';
 import { MAX_WAITING, MAX_WAITING_BYTES } from '../../src/waiting-links.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 

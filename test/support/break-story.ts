@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { contradictedEvents } from '../../src/learn/playground/contradiction.ts';
 import { reproduceAsStory } from '../../src/learn/playground/find-violation.ts';
-import { findBug } from '../../src/learn/simulation/broken/all.ts';
-import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
-import { run } from '../../src/learn/simulation/run.ts';
-import { executeStory } from '../../src/learn/simulation/story/story.ts';
+import { findBug } from '../../src/simulator/bugs/all.ts';
+import { run } from '../../src/simulator/run.ts';
+import { generateScheduleFor } from '../../src/simulator/schedules/generate-schedule.ts';
+import { executeStory } from '../../src/simulator/stories/story.ts';
 
 const MAX_SEEDS = 400;
 

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { type Browser, chromium, type Page } from 'playwright-core';
-import type { Diagram } from '../../src/learn/diagram/diagram.ts';
-import { layOut } from '../../src/learn/diagram/layout.ts';
+import type { Diagram } from '../../src/trace/diagram/diagram.ts';
+import { layOut } from '../../src/trace/diagram/layout.ts';
 import { TEST_TIMEOUT_MS, temporaryDirectory } from './processes.ts';
 
 /** Returns the paths at which this platform's installers put Chromium and Chrome. */

@@ -1,12 +1,12 @@
 /** A simulated cluster whose clients never stop writing. No datagram is lost. */
 import assert from 'node:assert/strict';
-import type { TraceEvent } from '../../src/beyond/trace/events.ts';
-import type { Outcome, SessionRequest } from '../../src/client/session.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
-import { createClientSession } from '../../src/learn/simulation/clients.ts';
-import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
-import { World } from '../../src/learn/simulation/world.ts';
+import type { Outcome, SessionRequest } from '../../src/layers/clients/session.ts';
+import { createClientSession } from '../../src/simulator/clients/clients.ts';
+import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
+import { RELIABLE_NETWORK } from '../../src/simulator/world/network.ts';
+import { World } from '../../src/simulator/world/world.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
 
 /** Longer than any test waits, so that no client gives up. */
 const TIMEOUT_MS = 600_000;

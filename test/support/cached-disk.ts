@@ -7,8 +7,8 @@
 import * as fs from 'node:fs';
 import { basename } from 'node:path';
 import { getSystemErrorMap } from 'node:util';
-import type { Random } from '../../src/learn/simulation/random.ts';
-import type { FileSystem } from '../../src/shell/storage/state-directory.ts';
+import type { FileSystem } from '../../src/io/disk/state-directory.ts';
+import type { Random } from '../../src/simulator/world/random.ts';
 
 const SECTOR_BYTES = 512;
 

@@ -5,12 +5,12 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LOOPBACK } from '../../src/programs/common/free-port.ts';
-import { removeTree } from '../../src/programs/common/remove-tree.ts';
-import { drawPlan, type PlannedFault } from '../lab/chaos/plan.ts';
+import { removeTree } from '../../src/io/cli/remove-tree.ts';
+import { LOOPBACK } from '../../src/io/processes/free-port.ts';
+import { drawPlan, type PlannedFault } from '../../src/programs/chaos/plan.ts';
 import { type Program, startProgram, TEST_TIMEOUT_MS } from './processes.ts';
 
-export const CHAOS = 'test/lab/chaos/chaos.ts';
+export const CHAOS = 'src/programs/chaos/chaos.ts';
 export const UIDS = ['A', 'B', 'C'];
 
 export function startChaos(t: TestContext, ...args: readonly string[]): Program {

@@ -1,8 +1,8 @@
 /**
  * Computes the perceived distance between colours, also with colour blindness, and their contrast
- * against a background. `src/learn/diagram/palette.ts` refers to these computations.
+ * against a background. `src/trace/diagram/palette.ts` refers to these computations.
  */
-import { luminance } from '../../src/learn/diagram/palette.ts';
+import { luminance } from '../../src/trace/diagram/palette.ts';
 
 type Triple = readonly [number, number, number];
 type Matrix = readonly [Triple, Triple, Triple];

@@ -1,4 +1,5 @@
 /** Copies files in a way that works with every supported Node release. */
+// biome-ignore lint/style/noRestrictedImports: this file is the replacement
 import { cpSync } from 'node:fs';
 
 /**

@@ -1,5 +1,5 @@
 /** A layer that changes nothing but the identity of the data that passes through its hooks. */
-import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
+import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
 
 /** Copies arrays and plain data. An object with methods or getters stays as it is. */
 function deepCopy(value: unknown): unknown {

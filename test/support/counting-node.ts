@@ -4,7 +4,7 @@
  * as JSON, the state directory, and the number of its commands.
  */
 import { writeSync } from 'node:fs';
-import { startNode } from '../../src/exports/index.ts';
+import { startNode } from '../../src/library/exports/index.ts';
 
 const [uid = '', cluster = '', stateDirectory = '', limit = 'Infinity'] = process.argv.slice(2);
 let applyCount = 0;

@@ -1,12 +1,12 @@
 /** Story runs and simulated runs that serve as input for the diagram tests. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { TraceEvent } from '../../src/beyond/trace/events.ts';
-import type { Fault } from '../../src/learn/simulation/fault-names.ts';
-import { run } from '../../src/learn/simulation/run.ts';
-import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
-import { executeStory } from '../../src/learn/simulation/story/story.ts';
-import { listFiles } from '../../src/programs/common/list-files.ts';
+import { listFiles } from '../../src/io/cli/list-files.ts';
+import { run } from '../../src/simulator/run.ts';
+import type { Fault } from '../../src/simulator/schedules/fault-names.ts';
+import { generateSchedule } from '../../src/simulator/schedules/schedule.ts';
+import { executeStory } from '../../src/simulator/stories/story.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
 import { PROJECT } from './project.ts';
 
 const STORIES = join(PROJECT, 'test', 'stories');

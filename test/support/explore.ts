@@ -3,7 +3,7 @@ import {
   type Exploration,
   Explorer,
   type ExplorerOptions,
-} from '../../src/learn/simulation/explorer/explorer.ts';
+} from '../../src/simulator/explorer/explorer.ts';
 
 export function explore(options: ExplorerOptions): Exploration {
   const exploration = new Explorer(options).explore();

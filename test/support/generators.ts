@@ -3,7 +3,7 @@
  * valid input.
  */
 import fc, { type Arbitrary } from 'fast-check';
-import { quoteWord } from '../../src/beyond/store/state-machine.ts';
+import { quoteWord } from '../../src/store/machine/state-machine.ts';
 
 /** Strings that mean something in JSON, in a story, in a terminal or on a JavaScript object. */
 const SPECIAL = [

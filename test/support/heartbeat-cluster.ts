@@ -1,13 +1,13 @@
 /** A simulated cluster with heartbeats, which throws as soon as it violates an invariant. */
 import assert from 'node:assert/strict';
-import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
-import { createClientSession } from '../../src/learn/simulation/clients.ts';
-import { createInvariants } from '../../src/learn/simulation/clock-assumptions.ts';
-import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { Random } from '../../src/learn/simulation/random.ts';
-import { HeartbeatReplica } from '../../src/learn/simulation/replicas.ts';
-import { World } from '../../src/learn/simulation/world.ts';
+import { createInvariants } from '../../src/simulator/checks/clock-assumptions.ts';
+import { createClientSession } from '../../src/simulator/clients/clients.ts';
+import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
+import { Random } from '../../src/simulator/world/random.ts';
+import { HeartbeatReplica } from '../../src/simulator/world/replicas.ts';
+import { World } from '../../src/simulator/world/world.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
 
 export class HeartbeatCluster {
   readonly world: World;

@@ -2,8 +2,9 @@
  * Helpers for linearizability tests: a parser for histories such as `c1 1..2 write x; c2 3..? read
  * x`, a random generator, and a brute-force reference checker.
  */
-import type { TimedOperation } from '../../src/learn/checker/linearizability.ts';
-import type { Random } from '../../src/learn/simulation/random.ts';
+
+import type { Random } from '../../src/simulator/world/random.ts';
+import type { TimedOperation } from '../../src/trace/checker/linearizability.ts';
 
 /**
  * Parses the client, times and outcome of each operation, and leaves the rest in `words`. An end

@@ -6,11 +6,11 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import type { TestContext } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
-import { unbatchLink } from '../../src/beyond/store/links.ts';
-import { quoteWord } from '../../src/beyond/store/state-machine.ts';
 import type { Link } from '../../src/chain.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
-import { freePort, LOOPBACK } from '../../src/programs/common/free-port.ts';
+import { freePort, LOOPBACK } from '../../src/io/processes/free-port.ts';
+import { quoteWord } from '../../src/store/machine/state-machine.ts';
+import { unbatchLink } from '../../src/store/messages/links.ts';
 import { watch } from '../examples/watch.ts';
 import { type Cluster, prepareCluster, run } from './processes.ts';
 

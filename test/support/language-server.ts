@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import type { TestContext } from 'node:test';
-import { TSC } from '../lab/package/tsc.ts';
+import { TSC } from '../tools/package/tsc.ts';
 import { projectUrl } from './project.ts';
 
 interface Message {

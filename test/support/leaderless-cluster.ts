@@ -1,13 +1,13 @@
 /** A simulated EPaxos cluster, to which tests send client requests and forged peer messages. */
 import assert from 'node:assert/strict';
-import { decodeDatagram, encodeDatagram } from '../../src/beyond/datagrams.ts';
-import { LeaderlessReplica } from '../../src/beyond/leaderless/replicas.ts';
-import type { TraceEvent } from '../../src/beyond/trace/events.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
-import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { RELIABLE_NETWORK } from '../../src/learn/simulation/network.ts';
-import { World } from '../../src/learn/simulation/world.ts';
+import { LeaderlessReplica } from '../../src/epaxos/replicas.ts';
 import type { ClientMessage, PeerMessage } from '../../src/messages.ts';
+import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
+import { RELIABLE_NETWORK } from '../../src/simulator/world/network.ts';
+import { World } from '../../src/simulator/world/world.ts';
+import { decodeDatagram, encodeDatagram } from '../../src/trace/all-datagrams.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
 
 /** Servers (three by default) on a fault-free network, with a record of replies to clients. */
 export class Cluster {

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { Page } from 'playwright-core';
-import type { TraceEvent } from '../../src/beyond/trace/events.ts';
-import { LiveRun } from '../../src/learn/diagram/live-run.ts';
-import { renderLivePage } from '../../src/learn/diagram/page.ts';
 import { LiveServer } from '../../src/programs/watch/live-server.ts';
+import { LiveRun } from '../../src/trace/diagram/live-run.ts';
+import { renderLivePage } from '../../src/trace/diagram/page.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
 import { openPage } from './browser.ts';
 import { UIDS } from './trace-builder.ts';
 

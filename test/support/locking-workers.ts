@@ -1,7 +1,7 @@
 /** Prints how two workers of `node:cluster` fare with the same lock. Argument: a directory. */
 import cluster from 'node:cluster';
 import { once } from 'node:events';
-import { lockFiles } from '../../src/shell/storage/file-lock.ts';
+import { lockFiles } from '../../src/io/disk/file-lock.ts';
 
 if (cluster.isPrimary) {
   const workers = [cluster.fork(), cluster.fork()];

@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { shellQuote } from '../../src/shell/runtime/invocation.ts';
+import { shellQuote } from '../../src/io/cli/invocation.ts';
 import { temporaryDirectory } from './processes.ts';
 import { installPrograms, ShellCommand } from './shell-session.ts';
 

@@ -1,11 +1,11 @@
 /** A sample of each message, and helpers that change its fields and decode the result. */
 import assert from 'node:assert/strict';
-import { type Decoded, decodeDatagram } from '../../src/beyond/datagrams.ts';
-import type { EpaxosLink } from '../../src/beyond/leaderless/links.ts';
-import type { BatchLink } from '../../src/beyond/store/links.ts';
 import type { Link } from '../../src/chain.ts';
 import type { ProposalId, Uid } from '../../src/composable-paxos.ts';
+import type { EpaxosLink } from '../../src/epaxos/links.ts';
 import type { Message } from '../../src/messages.ts';
+import type { BatchLink } from '../../src/store/messages/links.ts';
+import { type Decoded, decodeDatagram } from '../../src/trace/all-datagrams.ts';
 import { printable } from '../../src/trace/printable.ts';
 
 export const UIDS = ['A', 'B', 'C'];

@@ -13,7 +13,7 @@ import {
   type NodeStatus,
   type RunningNode,
   startNode,
-} from '../../src/exports/index.ts';
+} from '../../src/library/exports/index.ts';
 import { freePort, TEST_TIMEOUT_MS, temporaryDirectory } from './processes.ts';
 
 /** The options of a call that must succeed, however slow the machine is. */

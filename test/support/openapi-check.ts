@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { PROJECT } from './project.ts';
 
-const FILE = join(PROJECT, 'src/beyond/http/openapi.json');
+const FILE = join(PROJECT, 'src/io/http/openapi.json');
 
 interface Schema {
   readonly $ref?: string;

@@ -11,8 +11,8 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { quorumOf } from '../../src/composable-paxos.ts';
-import { scriptPath } from '../../src/programs/common/node-arguments.ts';
-import { shellQuote } from '../../src/shell/runtime/invocation.ts';
+import { shellQuote } from '../../src/io/cli/invocation.ts';
+import { scriptPath } from '../../src/io/processes/node-arguments.ts';
 import { parseListings, parseSteps, readBookFile, type Step } from './book.ts';
 import { Machines } from './machines.ts';
 import {

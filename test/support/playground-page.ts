@@ -6,7 +6,7 @@ import type { TestContext } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import axe from 'axe-core';
 import type { Page } from 'playwright-core';
-import { buildPlayground } from '../../src/programs/play/build.ts';
+import { buildPlayground } from '../../src/programs/book/build-playground.ts';
 import { openPage } from './browser.ts';
 import { BUNDLES } from './processes.ts';
 

@@ -1,12 +1,12 @@
 /** Simulator runs with all faults enabled, in which every server prefers B as master. */
 import assert from 'node:assert/strict';
-import { withPreferredMaster } from '../../src/beyond/store/leader-preference.ts';
+import { run } from '../../src/simulator/run.ts';
+import { generateSchedule } from '../../src/simulator/schedules/schedule.ts';
 import {
   fixedMembersReplicaClass,
   type MasterReplica,
-} from '../../src/learn/simulation/replicas.ts';
-import { run } from '../../src/learn/simulation/run.ts';
-import { generateSchedule } from '../../src/learn/simulation/schedule.ts';
+} from '../../src/simulator/world/replicas.ts';
+import { withPreferredMaster } from '../../src/store/leader-preference.ts';
 
 export const PREFERRED = 'B';
 

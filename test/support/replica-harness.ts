@@ -1,13 +1,13 @@
 /** A test harness for one replica: it records all output, and the test advances its clock. */
 
-import type { ReplicaEvent } from '../../src/beyond/trace/events.ts';
 import type { Link } from '../../src/chain.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { ClientAddress, Environment } from '../../src/environment.ts';
-import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
 import type { PeerMessage, Reply } from '../../src/messages.ts';
+import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
+import { type TimerEntry, TimerQueue } from '../../src/simulator/world/timer-queue.ts';
 import type { ServerState } from '../../src/state.ts';
-import { type TimerEntry, TimerQueue } from '../../src/time/timer-queue.ts';
+import type { ReplicaEvent } from '../../src/trace/events.ts';
 
 export class ReplicaHarness {
   readonly sent: PeerMessage[] = [];

@@ -1,12 +1,12 @@
 /** Helpers that run simulator seeds for any kind of cluster. */
 import assert from 'node:assert/strict';
-import { decodeDatagram, encodeDatagram } from '../../src/beyond/datagrams.ts';
-import type { TraceEvent } from '../../src/beyond/trace/events.ts';
-import { ANY_UID } from '../../src/checks/shapes.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
-import type { Fault } from '../../src/learn/simulation/fault-names.ts';
-import { generateScheduleFor } from '../../src/learn/simulation/generate-schedule.ts';
-import { type Outcome, run, type Variant } from '../../src/learn/simulation/run.ts';
+import { type Outcome, run, type Variant } from '../../src/simulator/run.ts';
+import type { Fault } from '../../src/simulator/schedules/fault-names.ts';
+import { generateScheduleFor } from '../../src/simulator/schedules/generate-schedule.ts';
+import { decodeDatagram, encodeDatagram } from '../../src/trace/all-datagrams.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
+import { ANY_UID } from '../../src/validation/shapes.ts';
 import { seeds } from './seeds.ts';
 
 interface SeedOptions {

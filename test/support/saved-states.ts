@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { Environment } from '../../src/environment.ts';
-import type { ReplicaClass } from '../../src/learn/simulation/machine.ts';
-import { World } from '../../src/learn/simulation/world.ts';
+import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
+import { World } from '../../src/simulator/world/world.ts';
 import type { ServerState } from '../../src/state.ts';
 
 /** Returns the id of the first request of a client that has heard of the instance `since`. */

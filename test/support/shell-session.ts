@@ -8,9 +8,9 @@ import type { ChildProcess } from 'node:child_process';
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { freePorts } from '../../src/programs/common/free-port.ts';
-import { scriptPath } from '../../src/programs/common/node-arguments.ts';
-import { shellQuote } from '../../src/shell/runtime/invocation.ts';
+import { shellQuote } from '../../src/io/cli/invocation.ts';
+import { freePorts } from '../../src/io/processes/free-port.ts';
+import { scriptPath } from '../../src/io/processes/node-arguments.ts';
 import { readBookFile } from './book.ts';
 import { freeTcpPort } from './http-cluster.ts';
 import { signalChild, spawnGroup } from './process-group.ts';
@@ -153,7 +153,7 @@ export function installPrograms(directory: string, edit = (text: string) => text
     file === START_PROGRAM ? install(file, 'start.mjs') : scriptPath(file);
   // Point the npm scripts at the prebuilt JavaScript, which starts faster.
   const scripts = readBookFile('package.json').replaceAll(
-    /--import tsx ((?:src|test\/lab\/chaos)\/\S+\.ts)/g,
+    /--import tsx (src\/\S+\.ts)/g,
     (_, file) => JSON.stringify(shellQuote(locate(file))).slice(1, -1),
   );
   writeFileSync(join(directory, 'package.json'), scripts);

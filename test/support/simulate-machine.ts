@@ -1,6 +1,6 @@
 /** Helpers for the tests of `simulateMachine`, whose machines and options may be invalid. */
 import assert from 'node:assert/strict';
-import { type SimulationReport, simulateMachine } from '../../src/exports/testing.ts';
+import { type SimulationReport, simulateMachine } from '../../src/library/exports/testing.ts';
 
 /** Returns an `apply` that adds up its commands, and takes its results from `result`. */
 export function returning(result: (command: number) => unknown) {

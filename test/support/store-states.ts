@@ -1,5 +1,5 @@
 /** Generates the sequence of states that a small store saves while it applies commands. */
-import { SmallStoreReplica } from '../../src/learn/simulation/replicas.ts';
+import { SmallStoreReplica } from '../../src/simulator/world/replicas.ts';
 import type { ServerState } from '../../src/state.ts';
 import { ReplicaHarness } from './replica-harness.ts';
 

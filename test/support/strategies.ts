@@ -1,8 +1,8 @@
 /** Runs the alternative strategies in the simulator. */
 import assert from 'node:assert/strict';
-import { MasterReplica } from '../../src/learn/simulation/replicas.ts';
-import type { Variant } from '../../src/learn/simulation/run.ts';
 import { addRemainingLayers, STRATEGIES } from '../../src/learn/strategies/replicas.ts';
+import type { Variant } from '../../src/simulator/run.ts';
+import { MasterReplica } from '../../src/simulator/world/replicas.ts';
 import { runSeeds } from './run-seeds.ts';
 
 /** Runs random faults on three and five servers, and asserts that all invariants hold. */

@@ -6,14 +6,6 @@
  *     run.request('A', X).round(id(2, 'A'), X);
  */
 
-import { applyLink, chainOf, digestOf } from '../../src/beyond/store/links.ts';
-import {
-  type EnvironmentEvent,
-  type EventOf,
-  type ReplicaEvent,
-  savedEvent,
-  type TraceEvent,
-} from '../../src/beyond/trace/events.ts';
 import { type ChainState, EMPTY_CHAIN, isUpdate, type Link } from '../../src/chain.ts';
 import {
   type ProposalId,
@@ -23,6 +15,14 @@ import {
 } from '../../src/composable-paxos.ts';
 import type { PeerMessage } from '../../src/messages.ts';
 import type { ServerState } from '../../src/state.ts';
+import { applyLink, chainOf, digestOf } from '../../src/store/messages/links.ts';
+import {
+  type EnvironmentEvent,
+  type EventOf,
+  type ReplicaEvent,
+  savedEvent,
+  type TraceEvent,
+} from '../../src/trace/events.ts';
 
 export const UIDS: readonly Uid[] = ['A', 'B', 'C'];
 export const LEASE_LAYERS = ['MasterLeases', 'UpdateQueue', 'BackoffResolution', 'CatchUp'];

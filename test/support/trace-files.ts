@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import type { TraceEvent } from '../../src/beyond/trace/events.ts';
+import type { TraceEvent } from '../../src/trace/events.ts';
 import { temporaryDirectory } from './processes.ts';
 import { UIDS } from './trace-builder.ts';
 

@@ -4,17 +4,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { stripVTControlCharacters } from 'node:util';
 import chalk from 'chalk';
-import type { StatusReply } from '../../src/beyond/store/messages.ts';
-import {
-  type EnvironmentEvent,
-  type ReplicaEvent,
-  savedEvent,
-  type TraceEvent,
-} from '../../src/beyond/trace/events.ts';
 import { EMPTY_CHAIN, type Link } from '../../src/chain.ts';
-import type { ChosenReply, ValueReply } from '../../src/client/messages.ts';
 import type { ProposalId, Uid } from '../../src/composable-paxos.ts';
 import { MAX_NUMBER } from '../../src/fields.ts';
+import { createColourScheme } from '../../src/io/cli/colours.ts';
+import type { ChosenReply, ValueReply } from '../../src/layers/clients/messages.ts';
 import type {
   Accepted,
   CatchUpMessage,
@@ -23,9 +17,15 @@ import type {
   Promised,
   Reply,
 } from '../../src/messages.ts';
-import { createColourScheme } from '../../src/shell/output/colours.ts';
 import { type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
+import type { StatusReply } from '../../src/store/messages/messages.ts';
 import { ConsoleLines } from '../../src/trace/console.ts';
+import {
+  type EnvironmentEvent,
+  type ReplicaEvent,
+  savedEvent,
+  type TraceEvent,
+} from '../../src/trace/events.ts';
 import { type ColourScheme, NO_COLOURS, type TimeStyle } from '../../src/trace/line.ts';
 import { replyContent } from '../../src/trace/message-text.ts';
 import { columnsOf, printable, shorten } from '../../src/trace/printable.ts';

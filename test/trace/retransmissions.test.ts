@@ -1,11 +1,11 @@
 /** The terminal of a server without a quorum names the missing servers once, then stays quiet. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Kind } from '../../src/beyond/kinds.ts';
-import { describeKind } from '../../src/beyond/kinds.ts';
-import { replicaClassForKind } from '../../src/learn/simulation/replicas.ts';
-import { World } from '../../src/learn/simulation/world.ts';
 import { RETRANSMIT_INTERVAL_MS } from '../../src/resolution-strategy.ts';
+import { replicaClassForKind } from '../../src/simulator/world/replicas.ts';
+import { World } from '../../src/simulator/world/world.ts';
+import type { Kind } from '../../src/store/modes.ts';
+import { describeKind } from '../../src/store/modes.ts';
 import { NO_COLOURS } from '../../src/trace/line.ts';
 import { RetransmissionFilter } from '../../src/trace/retransmissions.ts';
 import { evaluateConstant } from '../support/sources.ts';

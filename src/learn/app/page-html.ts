@@ -5,7 +5,7 @@
  * tutorial "Invent it", `lessons` has the lessons and exercises, and `free` is the expert view. In
  * each view, the *stage* is the picture of the servers and their messages.
  */
-import { FONT_FAMILY } from '../diagram/text.ts';
+import { FONT_FAMILY } from '../../trace/diagram/text.ts';
 import { INVENT_CONTAINERS, INVENT_STYLE } from '../invent/page-html.ts';
 import { LESSON_STYLE } from '../playground/lesson-style.ts';
 import { pxToRem } from '../playground/px-to-rem.ts';

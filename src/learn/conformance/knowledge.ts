@@ -1,7 +1,7 @@
 /** Works out from the transcript what the server under test can know about the chain. */
 import { applyLink, type ChainState, chainOf, EMPTY_CHAIN, type Link } from '../../chain.ts';
-import { isRecord } from '../../checks/shapes.ts';
 import { compareProposalIds, type ProposalId, type Uid } from '../../composable-paxos.ts';
+import { isRecord } from '../../validation/shapes.ts';
 import {
   type EntryOf,
   inInstance,

@@ -3,11 +3,11 @@
  * faults that were injected.
  */
 import type { Uid } from '../../composable-paxos.ts';
+import { isPeerMessage } from '../../datagrams.ts';
 import type { Message, PeerMessage, PeerMessages } from '../../messages.ts';
 import { type ColourScheme, formatLine, NO_COLOURS } from '../../trace/line.ts';
 import { type LineContent, lineContent } from '../../trace/line-content.ts';
 import { messageContent, sentMessageContent } from '../../trace/message-text.ts';
-import { isPeerMessage } from '../../wire/datagrams.ts';
 
 /** The name under which the server under test runs. */
 export const TESTED_UID: Uid = 'C';

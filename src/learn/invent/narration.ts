@@ -4,7 +4,7 @@
  * last seat.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import { formatId } from '../../wire/text-providers.ts';
+import { formatId } from '../../trace/text-providers.ts';
 import {
   type Accepted,
   type AcceptorMemory,

@@ -4,7 +4,7 @@
  * crash after which no value can be chosen.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import { formatId } from '../../wire/text-providers.ts';
+import { formatId } from '../../trace/text-providers.ts';
 import {
   type AcceptorMemory,
   type ClusterModel,

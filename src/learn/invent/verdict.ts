@@ -2,7 +2,7 @@
  * Formats the verdict of `npm run invent` on a consensus protocol that the user has written, once
  * it has passed every check of the model checker. The verdict claims only what was checked.
  */
-import { majorityOf } from '../checker/specification.ts';
+import { majorityOf } from '../../trace/checker/specification.ts';
 import type { Protocol } from './checker.ts';
 import {
   COMPARED_IDS,

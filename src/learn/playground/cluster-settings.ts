@@ -2,8 +2,8 @@
  * Reads and writes the cluster configuration of a story, including any rule of the protocol that is
  * broken on purpose.
  */
-import { findBug } from '../simulation/broken/all.ts';
-import type { Bug } from '../simulation/broken/bug.ts';
+import { findBug } from '../../simulator/bugs/all.ts';
+import type { Bug } from '../../simulator/bugs/bug.ts';
 import type { ScriptItem } from './script.ts';
 
 /** A cluster's configuration. */

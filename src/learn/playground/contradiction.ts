@@ -3,11 +3,11 @@
  * playground can show them side by side.
  */
 
-import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Link } from '../../chain.ts';
 import { compareProposalIds } from '../../composable-paxos.ts';
-import type { Violation } from '../checker/invariants/checker.ts';
-import { INVARIANT } from '../checker/invariants/numbers.ts';
+import type { Violation } from '../../trace/checker/invariants/checker.ts';
+import { INVARIANT } from '../../trace/checker/invariants/numbers.ts';
+import type { TraceEvent } from '../../trace/events.ts';
 
 type EventPairTest = (earlier: TraceEvent, later: TraceEvent) => boolean;
 

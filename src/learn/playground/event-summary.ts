@@ -3,11 +3,11 @@
  * the playground's user. It runs one or more story commands.
  */
 
-import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
-import type { EventOf, TraceEvent } from '../../beyond/trace/events.ts';
 import { isLease, type Link } from '../../chain.ts';
 import { quorumOf } from '../../composable-paxos.ts';
-import { formatId } from '../../wire/text-providers.ts';
+import { isEpaxosLink } from '../../epaxos/links.ts';
+import type { EventOf, TraceEvent } from '../../trace/events.ts';
+import { formatId } from '../../trace/text-providers.ts';
 import { formatShortValue, withCurlyQuotes } from './labels.ts';
 import { formatMessageType } from './message-labels.ts';
 import type { StorySession } from './story-session.ts';

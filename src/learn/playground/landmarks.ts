@@ -2,7 +2,7 @@
  * Finds the points in a long run that the user can jump to. These landmarks are the first time that
  * a value is chosen in an instance, the start of an instance, and the violation of an invariant.
  */
-import type { TraceEvent } from '../../beyond/trace/events.ts';
+import type { TraceEvent } from '../../trace/events.ts';
 import type { Position, StorySession } from './story-session.ts';
 
 export type Landmark = 'chosen' | 'instance' | 'violation';

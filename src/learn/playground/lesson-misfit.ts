@@ -1,5 +1,5 @@
 /** Finds where a lesson and its run disagree, because the lesson or the code was edited. */
-import { hasQuotation } from '../simulation/story/recorded-output.ts';
+import { hasQuotation } from '../../simulator/stories/recorded-output.ts';
 import type { Step, StorySession } from './story-session.ts';
 
 export interface Misfit {

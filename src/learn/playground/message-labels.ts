@@ -3,12 +3,12 @@
  * person, a short form of its payload for when there is little room, and its proposer.
  */
 
-import { isEpaxosLink } from '../../beyond/leaderless/links.ts';
-import { formatDependencies } from '../../beyond/leaderless/terminal-text.ts';
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
+import { isEpaxosLink } from '../../epaxos/links.ts';
 import type { Message } from '../../messages.ts';
-import { formatId } from '../../wire/text-providers.ts';
+import { formatDependencies } from '../../trace/epaxos-text.ts';
+import { formatId } from '../../trace/text-providers.ts';
 import type { InFlightMessage } from './cluster-snapshot.ts';
 import { formatShortValue, withCurlyQuotes } from './labels.ts';
 import type { SceneMessage } from './scene.ts';

@@ -6,7 +6,7 @@
  * needs to see.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import { measureText } from '../diagram/text-width.ts';
+import { measureText } from '../../trace/diagram/text-width.ts';
 import { type Box, type ConnectionLabel, type Point, placeBeside, type Size } from './geometry.ts';
 import { formatSceneMessage, type Scene, type SceneMessage } from './scene.ts';
 

@@ -3,8 +3,9 @@
  * shows that in each quorum, some promise reports the chosen value. It draws one box per quorum,
  * and fills in the result once that quorum has been tried.
  */
-import type { TraceEvent } from '../../beyond/trace/events.ts';
+
 import type { Uid } from '../../composable-paxos.ts';
+import type { TraceEvent } from '../../trace/events.ts';
 import { possibleQuorums, type Scene } from './scene.ts';
 
 /** The box of one quorum. */

@@ -3,7 +3,7 @@
  * violates an invariant. Each move becomes one page of the lesson, with a heading that summarises
  * its effect.
  */
-import { INVARIANTS } from '../checker/invariants/all.ts';
+import { INVARIANTS } from '../../trace/checker/invariants/all.ts';
 import { summarizeMove } from './event-summary.ts';
 import { formatScript, type ScriptItem } from './script.ts';
 import type { StorySession } from './story-session.ts';

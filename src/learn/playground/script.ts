@@ -6,8 +6,8 @@
  * a command may be followed by `----` and its recorded output. Version 2 of the story format adds
  * headings and questions.
  */
-import { escapeStoryComment, escapeStoryLine } from '../simulation/story/escaping.ts';
-import { tidyLines } from '../simulation/story/tidy.ts';
+import { escapeStoryComment, escapeStoryLine } from '../../simulator/stories/escaping.ts';
+import { tidyLines } from '../../simulator/stories/tidy.ts';
 import {
   formatStoryParagraph,
   NEWEST_FORMAT,

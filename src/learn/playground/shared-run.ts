@@ -4,7 +4,7 @@
  * the moves of an earlier run may fit only without bids. If they fit both kinds of server, as
  * `deliver all` always does, they are played with bids.
  */
-import { abridge } from '../../checks/mismatch.ts';
+import { abridge } from '../../validation/mismatch.ts';
 import type { ScriptItem } from './script.ts';
 import { endOfItems, StorySession } from './story-session.ts';
 

@@ -13,7 +13,7 @@
  * `pxToRem` converts `px` lengths to `rem`. Lengths inside an SVG are written as uppercase `PX`,
  * which it does not convert.
  */
-import { declareVariables, THEMES, type ThemeName } from '../diagram/palette.ts';
+import { declareVariables, THEMES, type ThemeName } from '../../trace/diagram/palette.ts';
 import { pxToRem } from './px-to-rem.ts';
 
 /**

@@ -1,5 +1,5 @@
 /** `WithoutBids`: the layer with which servers replay a run of version 1.8 or earlier. */
-import type { ReplicaClass } from '../simulation/machine.ts';
+import type { ReplicaClass } from '../../simulator/world/machine.ts';
 
 /** Starts each round with a plain prepare. Servers with leases do not bid anyway. */
 export function WithoutBids(Base: ReplicaClass): ReplicaClass {

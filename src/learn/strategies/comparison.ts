@@ -5,9 +5,9 @@
 import type { Uid } from '../../composable-paxos.ts';
 import type { Resolution } from '../../contracts.ts';
 import type { Constructor } from '../../replicated-value.ts';
-import { HIGH_LATENCY_NETWORK, RELIABLE_NETWORK } from '../simulation/network.ts';
-import { Random } from '../simulation/random.ts';
-import { World } from '../simulation/world.ts';
+import { HIGH_LATENCY_NETWORK, RELIABLE_NETWORK } from '../../simulator/world/network.ts';
+import { Random } from '../../simulator/world/random.ts';
+import { World } from '../../simulator/world/world.ts';
 import { addRemainingLayers } from './replicas.ts';
 
 const UIDS: readonly Uid[] = ['A', 'B', 'C'];

@@ -4,16 +4,17 @@
  * and retries with backoff (`BackoffResolution`). `Gossip` replaces `CatchUp`, and `TakingTurns`
  * replaces `BackoffResolution`.
  */
-import { ClientAnswers } from '../../client/answers.ts';
-import { LeaderTracking } from '../../client/tracking.ts';
+
 import type { Resolution } from '../../contracts.ts';
+import { ClientAnswers } from '../../layers/clients/answers.ts';
+import { LeaderTracking } from '../../layers/clients/tracking.ts';
+import { Rejoin } from '../../layers/lost-disk/rejoin-strategy.ts';
 import { MasterLeases } from '../../master-strategy.ts';
 import { type Constructor, ReplicatedValue } from '../../replicated-value.ts';
 import { BackoffResolution } from '../../resolution-strategy.ts';
+import type { ReplicaClass } from '../../simulator/world/machine.ts';
 import { CatchUp } from '../../sync-strategy.ts';
-import { Rejoin } from '../../trouble/rejoin-strategy.ts';
 import { UpdateQueue } from '../../update-queue.ts';
-import type { ReplicaClass } from '../simulation/machine.ts';
 import { Gossip } from './gossip.ts';
 import { TakingTurns } from './taking-turns.ts';
 

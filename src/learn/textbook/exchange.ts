@@ -3,9 +3,9 @@
  * servers can talk to it. All other messages are lost.
  */
 
-import { abridge } from '../../checks/mismatch.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { caseHint } from '../simulation/story/tidy.ts';
+import { caseHint } from '../../simulator/stories/tidy.ts';
+import { abridge } from '../../validation/mismatch.ts';
 import type { Cluster } from './cluster.ts';
 import type { LogServer, Message, Outgoing } from './textbook-log.ts';
 

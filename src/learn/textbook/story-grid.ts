@@ -1,6 +1,6 @@
 /** The grid at a line of a story of the textbook log. */
 import type { ProposalId, Uid } from '../../composable-paxos.ts';
-import { formatId } from '../../wire/text-providers.ts';
+import { formatId } from '../../trace/text-providers.ts';
 import {
   BLANK,
   type Cell,

@@ -3,7 +3,7 @@
  * and all consequences: this file only replaces the values in the leader's accepts, or drops them.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import { formatId } from '../../wire/text-providers.ts';
+import { formatId } from '../../trace/text-providers.ts';
 import { Cluster, type Packet } from './cluster.ts';
 import { parseExchange, runExchange } from './exchange.ts';
 import { findStuckLog, findTwoValues } from './harm.ts';

@@ -1,9 +1,10 @@
 /** The verdict on a story of the textbook log, in the form that other stories have. */
-import { INVARIANT } from '../checker/invariants/numbers.ts';
-import { formatClaim, formatViolationKind } from '../checker/violation.ts';
-import { findDifference, quoteEntry } from '../simulation/story/difference.ts';
-import type { ReplayedStep } from '../simulation/story/replay.ts';
-import { describeChanges, formatSections, type Section } from '../simulation/story/verdict.ts';
+
+import { findDifference, quoteEntry } from '../../simulator/stories/difference.ts';
+import type { ReplayedStep } from '../../simulator/stories/replay.ts';
+import { describeChanges, formatSections, type Section } from '../../simulator/stories/verdict.ts';
+import { INVARIANT } from '../../trace/checker/invariants/numbers.ts';
+import { formatClaim, formatViolationKind } from '../../trace/checker/violation.ts';
 
 /** What a check of `harm.ts` has found, and the invariant of the chain that corresponds to it. */
 export interface Finding {

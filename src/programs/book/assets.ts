@@ -2,8 +2,8 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { describeError, FailureWithAdvice } from '../../shell/runtime/failure.ts';
-import { build } from '../common/bundler.ts';
+import { build } from '../../io/browser/bundler.ts';
+import { describeError, FailureWithAdvice } from '../../io/cli/failure.ts';
 
 /** The oldest supported browsers. */
 const TARGETS = ['chrome120', 'firefox121', 'safari17'];

@@ -4,12 +4,16 @@
  */
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
-import { parseArguments, runProgram } from '../../shell/program.ts';
-import { printAdvice } from '../../shell/runtime/advice.ts';
-import { UsageError } from '../../shell/runtime/failure.ts';
-import { addOpenOption, openBrowser } from '../common/open-browser.ts';
-import { addListenOptions, parseListenOptions, startHttpServer } from '../common/page-server.ts';
-import { printProse } from '../common/print-prose.ts';
+import { addOpenOption, openBrowser } from '../../io/browser/open-browser.ts';
+import {
+  addListenOptions,
+  parseListenOptions,
+  startHttpServer,
+} from '../../io/browser/page-server.ts';
+import { printAdvice } from '../../io/cli/advice.ts';
+import { UsageError } from '../../io/cli/failure.ts';
+import { printProse } from '../../io/cli/print-prose.ts';
+import { parseArguments, runProgram } from '../../io/cli/program.ts';
 import { findCheckoutProblem, PROJECT } from './checkout.ts';
 import { checkOutputDirectory, writeOutputDirectory } from './output-directory.ts';
 

@@ -4,8 +4,8 @@
  * it.
  */
 import { availableParallelism } from 'node:os';
+import { FailureWithAdvice } from '../../io/cli/failure.ts';
 import { PLAYGROUND_PAGE, sitePathOf } from '../../learn/playground/site-paths.ts';
-import { FailureWithAdvice } from '../../shell/runtime/failure.ts';
 import { buildSitePlayground, bundleScript, bundleStyleSheet } from './assets.ts';
 import type { Break } from './break-it.ts';
 import { findFork } from './fork.ts';
@@ -81,7 +81,7 @@ export async function buildSite(
   }
 
   // This loads the Paxos code, which the stories have now shown to run.
-  failOn((await import('../play/build.ts')).findLessonProblems());
+  failOn((await import('./build-playground.ts')).findLessonProblems());
 
   const sources = await site.listSources();
   onProgress(`highlighting ${sources.length} source files`);

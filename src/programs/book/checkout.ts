@@ -1,7 +1,7 @@
 /** Checks whether this copy of the project can render the book. */
 import { createRequire } from 'node:module';
 import { join, sep } from 'node:path';
-import { FailureWithAdvice } from '../../shell/runtime/failure.ts';
+import { FailureWithAdvice } from '../../io/cli/failure.ts';
 
 export const PROJECT = join(import.meta.dirname, '..', '..', '..');
 const DEVELOPMENT_DEPENDENCIES = ['@asciidoctor/core', 'minisearch', 'shiki'];

@@ -13,7 +13,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { describeError, errorCodeOf, Failure } from '../../shell/runtime/failure.ts';
+import { describeError, errorCodeOf, Failure } from '../../io/cli/failure.ts';
 
 const MANIFEST = 'book-manifest.txt';
 const SIGNATURE = 'The files of the Multi-Paxos book. The next build replaces them.';

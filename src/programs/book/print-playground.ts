@@ -3,12 +3,13 @@
  * the build loads the Paxos sources, and a user's edits may have broken them. The optional argument
  * is a preview image's URL.
  */
+
+import { describeError } from '../../io/cli/failure.ts';
 import { SAME_DIRECTORY_BOOK_URL } from '../../learn/playground/site-paths.ts';
-import { describeError } from '../../shell/runtime/failure.ts';
 
 try {
   // Import dynamically, so that a syntax error is caught below and printed without a stack trace.
-  const { buildPlayground } = await import('../play/build.ts');
+  const { buildPlayground } = await import('./build-playground.ts');
   const previewImageUrl = process.argv[2] ?? null;
   process.stdout.write(await buildPlayground(previewImageUrl, SAME_DIRECTORY_BOOK_URL));
 } catch (error) {

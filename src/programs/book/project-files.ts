@@ -7,7 +7,7 @@ import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { describeError, FailureWithAdvice } from '../../shell/runtime/failure.ts';
+import { describeError, FailureWithAdvice } from '../../io/cli/failure.ts';
 
 const ROOT_FILE =
   /^(?:\w+\.adoc|(?:server|client|config)\.ts|LICENSE|(?:package|tsconfig|biome)\.json)$/;

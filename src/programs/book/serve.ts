@@ -2,8 +2,12 @@
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { posix } from 'node:path';
 import { unescape as unescapeUrl } from 'node:querystring';
-import { adviceOf, describeError } from '../../shell/runtime/failure.ts';
-import { isOwnHost, type ListenOptions, UNKNOWN_HOST_MESSAGE } from '../common/page-server.ts';
+import {
+  isOwnHost,
+  type ListenOptions,
+  UNKNOWN_HOST_MESSAGE,
+} from '../../io/browser/page-server.ts';
+import { adviceOf, describeError } from '../../io/cli/failure.ts';
 import { LiveSite } from './live-site.ts';
 import { CHANGES_ROUTE } from './site-data.ts';
 

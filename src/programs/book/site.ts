@@ -13,9 +13,9 @@ import { DATA_CALLBACK, type SearchEntry, SOURCE_PAGE } from './site-data.ts';
 
 /**
  * Matches the source files that the site lists even if no page mentions them: all TypeScript files
- * except the tests and `src/exports/`.
+ * except the tests and `src/library/exports/`.
  */
-const ALWAYS_LISTED = /^(?!test\/|src\/exports\/).*\.ts$/;
+const ALWAYS_LISTED = /^(?!test\/|src\/library\/exports\/).*\.ts$/;
 
 /** Returns a script that passes `value` to the page's callback when a `<script>` tag loads it. */
 export function wrapAsDataScript(value: unknown): string {

@@ -3,15 +3,15 @@
  * linearizability, and compares the replicated logs of key-value servers.
  */
 import { Command } from 'commander';
-import { INVARIANTS } from '../../learn/checker/invariants/all.ts';
-import type { Violation } from '../../learn/checker/invariants/checker.ts';
-import { INVARIANT } from '../../learn/checker/invariants/numbers.ts';
-import { formatViolationKind, otherCausesOf } from '../../learn/checker/violation.ts';
-import { parseArguments, runProgram } from '../../shell/program.ts';
-import { Failure, UsageError } from '../../shell/runtime/failure.ts';
-import { warnAboutIgnoredFlags } from '../common/ignored-flags.ts';
-import { printProse } from '../common/print-prose.ts';
-import type { TraceStream } from '../common/read-traces.ts';
+import { Failure, UsageError } from '../../io/cli/failure.ts';
+import { warnAboutIgnoredFlags } from '../../io/cli/ignored-flags.ts';
+import { printProse } from '../../io/cli/print-prose.ts';
+import { parseArguments, runProgram } from '../../io/cli/program.ts';
+import type { TraceStream } from '../../io/trace-files/read-traces.ts';
+import { INVARIANTS } from '../../trace/checker/invariants/all.ts';
+import type { Violation } from '../../trace/checker/invariants/checker.ts';
+import { INVARIANT } from '../../trace/checker/invariants/numbers.ts';
+import { formatViolationKind, otherCausesOf } from '../../trace/checker/violation.ts';
 import { checkHistory } from './history.ts';
 import { compareLogFiles } from './logs.ts';
 import { checkTraceFiles, describeViolation, type TraceCheckResult } from './traces.ts';

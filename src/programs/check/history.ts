@@ -1,10 +1,10 @@
 /** Checks that a client history is linearizable, and formats the result. */
 
-import { findHistoryContradiction, type History } from '../../learn/checker/history.ts';
-import { INVARIANT } from '../../learn/checker/invariants/numbers.ts';
-import type { Operation } from '../../learn/checker/register-history.ts';
-import { formatClaim } from '../../learn/checker/violation.ts';
-import { readHistory } from '../common/read-history.ts';
+import { findHistoryContradiction, type History } from '../../trace/checker/history.ts';
+import { INVARIANT } from '../../trace/checker/invariants/numbers.ts';
+import type { Operation } from '../../trace/checker/register-history.ts';
+import { formatClaim } from '../../trace/checker/violation.ts';
+import { readHistory } from './read-history.ts';
 
 /** A history and its verdict. */
 export interface CheckedHistory extends History {

@@ -1,12 +1,16 @@
 /** Checks the traces of real servers against the invariants, and formats a violation. */
 
-import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { causeOrHarm, HarmCheck } from '../../learn/checker/harm.ts';
-import { Invariants, type Violation } from '../../learn/checker/invariants/checker.ts';
-import { formatFindingInTrace } from '../../learn/checker/violation.ts';
+import {
+  LateServerError,
+  type TraceStream,
+  withTraceStream,
+} from '../../io/trace-files/read-traces.ts';
 import type { ServerState } from '../../state.ts';
-import { LateServerError, type TraceStream, withTraceStream } from '../common/read-traces.ts';
+import { causeOrHarm, HarmCheck } from '../../trace/checker/harm.ts';
+import { Invariants, type Violation } from '../../trace/checker/invariants/checker.ts';
+import { formatFindingInTrace } from '../../trace/checker/violation.ts';
+import type { TraceEvent } from '../../trace/events.ts';
 
 /** The events of a run, as an array or a stream, and the servers that they belong to. */
 export interface RecordedRun {

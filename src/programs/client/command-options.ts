@@ -2,10 +2,10 @@
  * The options of `client.ts` that run a child command: while a lock is held, or when a key changes.
  */
 
-import { isKey, MAX_KEY_LENGTH } from '../../beyond/store/commands.ts';
-import { isLockName, MAX_LOCK_MS } from '../../beyond/store/locks.ts';
-import { parseWholeNumber } from '../../shell/program.ts';
-import { UsageError } from '../../shell/runtime/failure.ts';
+import { UsageError } from '../../io/cli/failure.ts';
+import { parseWholeNumber } from '../../io/cli/program.ts';
+import { isKey, MAX_KEY_LENGTH } from '../../store/machine/commands.ts';
+import { isLockName, MAX_LOCK_MS } from '../../store/machine/locks.ts';
 import type { LockedTask } from './hold.ts';
 import type { KeyWatch } from './on-change.ts';
 

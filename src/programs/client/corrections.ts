@@ -3,18 +3,18 @@
  * the value, as in `A hello`. The user may give the flag `--any` instead of a server.
  */
 import type { Command } from 'commander';
-import { UID } from '../../checks/shapes.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { normalizeUid, parseServerName } from '../../shell/config/cluster.ts';
-import { loadCluster } from '../../shell/config/cluster-file.ts';
+import { describeError, UsageError } from '../../io/cli/failure.ts';
+import { suggestCommand } from '../../io/cli/invocation.ts';
 import {
   type Correction,
   classifyArguments,
   findOption,
   fixFlagSpelling,
-} from '../../shell/config/typos.ts';
-import { describeError, UsageError } from '../../shell/runtime/failure.ts';
-import { suggestCommand } from '../../shell/runtime/invocation.ts';
+} from '../../io/cli/typos.ts';
+import { normalizeUid, parseServerName } from '../../io/cluster.ts';
+import { loadCluster } from '../../io/cluster-file.ts';
+import { UID } from '../../validation/shapes.ts';
 
 /** Flags that make a complete request without a further argument, as in `A --status`. */
 const STANDALONE_FLAGS = ['--status', '--watch', '--members', '--read'];

@@ -1,23 +1,23 @@
 /** Formats the servers' replies for the client's output, as text or as JSON. */
 
-import { validateCommand } from '../../beyond/store/commands.ts';
-import { formatUsage } from '../../beyond/store/memory.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import type { ChosenReply, MasterTermReport, ValueReply } from '../../layers/clients/messages.ts';
+import type { SessionRequest } from '../../layers/clients/session.ts';
+import type { Reply } from '../../messages.ts';
+import { validateCommand } from '../../store/machine/commands.ts';
+import { formatUsage } from '../../store/machine/memory.ts';
+import { formatResult, parseResult, type ResultCode } from '../../store/machine/results.ts';
+import { splitWords } from '../../store/machine/state-machine.ts';
 import type {
   AnsweredReply,
   FoundReply,
   LogReport,
   MembersReply,
   StatusReply,
-} from '../../beyond/store/messages.ts';
-import { formatResult, parseResult, type ResultCode } from '../../beyond/store/results.ts';
-import { splitWords } from '../../beyond/store/state-machine.ts';
-import type { ChosenReply, MasterTermReport, ValueReply } from '../../client/messages.ts';
-import type { SessionRequest } from '../../client/session.ts';
-import type { Uid } from '../../composable-paxos.ts';
-import type { Reply } from '../../messages.ts';
+} from '../../store/messages/messages.ts';
 import { formatList, printable, shorten } from '../../trace/printable.ts';
+import { formatId } from '../../trace/text-providers.ts';
 import { wrapColumns } from '../../trace/wrap-columns.ts';
-import { formatId } from '../../wire/text-providers.ts';
 
 const VALUE_COLUMNS_IN_ERROR = 40;
 const VALUE_COLUMNS_IN_STATUS = 20;

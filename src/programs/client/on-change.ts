@@ -9,11 +9,11 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { formatRefusal } from '../../beyond/shell/client/refusal-text.ts';
-import { quoteWord, splitWords } from '../../beyond/store/state-machine.ts';
-import type { SessionRequest } from '../../client/session.ts';
-import { printAdvice } from '../../shell/runtime/advice.ts';
-import { Failure } from '../../shell/runtime/failure.ts';
+import { printAdvice } from '../../io/cli/advice.ts';
+import { Failure } from '../../io/cli/failure.ts';
+import { formatRefusal } from '../../io/client/refusal-text.ts';
+import type { SessionRequest } from '../../layers/clients/session.ts';
+import { quoteWord, splitWords } from '../../store/machine/state-machine.ts';
 import type { KeyState } from './format.ts';
 import type { SendRequest } from './hold.ts';
 import { MAX_GRACE_MS, SupervisedCommand } from './supervised-command.ts';

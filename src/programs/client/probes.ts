@@ -1,11 +1,11 @@
 /** Finds out which servers answer: to pick one for `--any`, and to explain a timeout. */
 
 import { randomInt } from 'node:crypto';
-import { AsyncClient } from '../../beyond/shell/client/async-client.ts';
-import type { ClientNetwork } from '../../beyond/shell/client/client-network.ts';
-import type { Outcome, SessionRequest } from '../../client/session.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { waitAtMost } from '../../shell/runtime/wait-at-most.ts';
+import { AsyncClient } from '../../io/client/async-client.ts';
+import type { ClientNetwork } from '../../io/client/client-network.ts';
+import { waitAtMost } from '../../io/wait-at-most.ts';
+import type { Outcome, SessionRequest } from '../../layers/clients/session.ts';
 
 /** How long to wait for a status reply before a server counts as down. */
 const PROBE_TIMEOUT_MS = 500;

@@ -4,7 +4,7 @@
  * found before a signal ends that parent.
  */
 import { performance } from 'node:perf_hooks';
-import { groupsOfTree, signalGroup } from '../common/process-tree.ts';
+import { groupsOfTree, signalGroup } from '../../io/processes/process-tree.ts';
 
 /** How long `resume` repeats SIGCONT. */
 const REPEAT_RESUME_MS = 2_000;

@@ -1,10 +1,10 @@
 /** The client's interactive prompt: sends each typed line as a value and prints the outcome. */
 import { MAX_VALUE_BYTES } from '../../fields.ts';
-import { wrapAdvice } from '../../shell/runtime/advice.ts';
-import { Failure } from '../../shell/runtime/failure.ts';
+import { wrapAdvice } from '../../io/cli/advice.ts';
+import { Failure } from '../../io/cli/failure.ts';
+import { checkLineLength } from '../../io/cli/line-input.ts';
+import { Prompt } from '../../io/cli/prompt.ts';
 import { printable } from '../../trace/printable.ts';
-import { checkLineLength } from '../common/line-input.ts';
-import { Prompt } from '../common/prompt.ts';
 import { formatUnknownOutcome } from './format.ts';
 import { isClientFlag, validateValue } from './options.ts';
 import type { WaitIndicator } from './wait-indicator.ts';

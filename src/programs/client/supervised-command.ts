@@ -13,9 +13,9 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import type { Writable } from 'node:stream';
-import { printAdvice } from '../../shell/runtime/advice.ts';
-import { describeError, errorCodeOf } from '../../shell/runtime/failure.ts';
-import { SuspendAwareClock } from '../../time/suspend-aware-clock.ts';
+import { printAdvice } from '../../io/cli/advice.ts';
+import { describeError, errorCodeOf } from '../../io/cli/failure.ts';
+import { SuspendAwareClock } from '../../suspend-aware-clock.ts';
 import { ProcessGroups } from './process-groups.ts';
 import { Watchdog } from './watchdog.ts';
 

@@ -5,12 +5,12 @@
 
 import { performance } from 'node:perf_hooks';
 import { clearLine, cursorTo } from 'node:readline';
-import type {} from '../../client/messages.ts'; // adds the request types to `ClientMessage`
 import type { Uid } from '../../composable-paxos.ts';
+import { wrapAdvice } from '../../io/cli/advice.ts';
+import type { Prompt } from '../../io/cli/prompt.ts';
+import type {} from '../../layers/clients/messages.ts'; // adds the request types to `ClientMessage`
 import type { ClientMessage } from '../../messages.ts';
-import { wrapAdvice } from '../../shell/runtime/advice.ts';
 import { proseColumns } from '../../trace/wrap-columns.ts';
-import type { Prompt } from '../common/prompt.ts';
 
 const LONG_WAIT_MS = 3_000;
 

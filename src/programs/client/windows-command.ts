@@ -4,8 +4,8 @@
  */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { printAdvice } from '../../shell/runtime/advice.ts';
-import { describeError } from '../../shell/runtime/failure.ts';
+import { printAdvice } from '../../io/cli/advice.ts';
+import { describeError } from '../../io/cli/failure.ts';
 import { CANNOT_RUN_EXIT_CODE, type CommandOptions } from './supervised-command.ts';
 
 export class WindowsCommand {

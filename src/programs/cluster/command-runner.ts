@@ -1,16 +1,16 @@
 /** Executes the commands typed at the prompt of `npm run cluster`, and prints their results. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { AsyncClient } from '../../beyond/shell/client/async-client.ts';
-import { ClientNetwork } from '../../beyond/shell/client/client-network.ts';
-import { formatRefusal } from '../../beyond/shell/client/refusal-text.ts';
-import type { Options, SessionRequest } from '../../client/session.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { addressOf } from '../../shell/config/cluster.ts';
-import { NO_AUTHENTICATION } from '../../shell/net/envelope.ts';
-import { fireAndForget } from '../../shell/net/fire-and-forget.ts';
-import { formatHelpList, wrapHelp } from '../../shell/program.ts';
-import { wrapAdvice } from '../../shell/runtime/advice.ts';
-import { Failure } from '../../shell/runtime/failure.ts';
+import { wrapAdvice } from '../../io/cli/advice.ts';
+import { Failure } from '../../io/cli/failure.ts';
+import { formatHelpList, wrapHelp } from '../../io/cli/program.ts';
+import { AsyncClient } from '../../io/client/async-client.ts';
+import { ClientNetwork } from '../../io/client/client-network.ts';
+import { formatRefusal } from '../../io/client/refusal-text.ts';
+import { addressOf } from '../../io/cluster.ts';
+import { NO_AUTHENTICATION } from '../../io/udp/envelope.ts';
+import { fireAndForget } from '../../io/udp/fire-and-forget.ts';
+import type { Options, SessionRequest } from '../../layers/clients/session.ts';
 import { printable } from '../../trace/printable.ts';
 import { proseColumns } from '../../trace/wrap-columns.ts';
 import {

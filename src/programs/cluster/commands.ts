@@ -4,10 +4,10 @@
  * stories.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import { normalizeUid } from '../../shell/config/cluster.ts';
-import { closestName } from '../../shell/config/typos.ts';
+import { closestName } from '../../io/cli/typos.ts';
+import { normalizeUid } from '../../io/cluster.ts';
 import { validateValue } from '../client/options.ts';
-import type { Direction } from '../common/udp-relay.ts';
+import type { Direction } from './udp-relay.ts';
 
 const SERVER_ACTIONS = ['kill', 'stop', 'start', 'restart', 'pause', 'resume'] as const;
 /** A lifecycle action on a server process. */

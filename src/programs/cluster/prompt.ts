@@ -1,9 +1,9 @@
 /** The prompt of `npm run cluster`, at which several commands can be in flight. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type LineStream, LineWriter } from '../../shell/output/terminal.ts';
+import { checkLineLength, MAX_COMMAND_BYTES } from '../../io/cli/line-input.ts';
+import { Prompt } from '../../io/cli/prompt.ts';
+import { type LineStream, LineWriter } from '../../io/host/terminal.ts';
 import { whenAborted } from '../client/watch.ts';
-import { checkLineLength, MAX_COMMAND_BYTES } from '../common/line-input.ts';
-import { Prompt } from '../common/prompt.ts';
 
 export interface PromptOptions {
   readonly input: NodeJS.ReadableStream;

@@ -2,18 +2,22 @@
 import { isatty } from 'node:tty';
 import { Command } from 'commander';
 import type { Uid } from '../../composable-paxos.ts';
-import { type Cluster, formatAddress } from '../../shell/config/cluster.ts';
-import { classifyArguments } from '../../shell/config/typos.ts';
-import { checkLogIsComplete } from '../../shell/output/redirected.ts';
-import { exitCleanly, makeNonBlocking, wantsColour } from '../../shell/output/terminal.ts';
-import { flushOutput, onSignal, parseArguments, parseWholeNumber } from '../../shell/program.ts';
-import { wrapAdvice } from '../../shell/runtime/advice.ts';
-import { describeError } from '../../shell/runtime/failure.ts';
-import { rewriteCommandsForNpx, shellQuote } from '../../shell/runtime/invocation.ts';
+import {
+  addListenOptions,
+  type ListenOptions,
+  parseListenOptions,
+} from '../../io/browser/page-server.ts';
+import { wrapAdvice } from '../../io/cli/advice.ts';
+import { describeError } from '../../io/cli/failure.ts';
+import { rewriteCommandsForNpx, shellQuote } from '../../io/cli/invocation.ts';
+import { wrapProse } from '../../io/cli/print-prose.ts';
+import { flushOutput, onSignal, parseArguments, parseWholeNumber } from '../../io/cli/program.ts';
+import { checkLogIsComplete } from '../../io/cli/redirected.ts';
+import { classifyArguments } from '../../io/cli/typos.ts';
+import { type Cluster, formatAddress } from '../../io/cluster.ts';
+import { exitCleanly, makeNonBlocking, wantsColour } from '../../io/host/terminal.ts';
 import { printable } from '../../trace/printable.ts';
 import { proseColumns } from '../../trace/wrap-columns.ts';
-import { addListenOptions, type ListenOptions, parseListenOptions } from '../common/page-server.ts';
-import { wrapProse } from '../common/print-prose.ts';
 import { LiveDiagram } from '../watch/live-diagram.ts';
 import { ClusterCommandRunner } from './command-runner.ts';
 import { completeClusterCommand, isServerAction } from './commands.ts';

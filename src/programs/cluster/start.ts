@@ -2,8 +2,9 @@
  * `npm start`: runs the default cluster of `config.ts` in one terminal. Clients find it without a
  * flag.
  */
-import { loadDefaultCluster } from '../../shell/config/cluster.ts';
-import { runProgram } from '../../shell/program.ts';
+
+import { runProgram } from '../../io/cli/program.ts';
+import { loadDefaultCluster } from '../../io/cluster.ts';
 import { runClusterProgram } from './run-cluster.ts';
 
 await runProgram((args) => runClusterProgram('start', args, loadDefaultCluster()));

@@ -5,17 +5,17 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { extname, join, resolve } from 'node:path';
+import { createColourScheme } from '../../io/cli/colours.ts';
+import { describeError, errorCodeOf, Failure, UsageError } from '../../io/cli/failure.ts';
+import { rewriteCommandsForNpx, shellQuote } from '../../io/cli/invocation.ts';
+import { printProse, printProseOnStderr } from '../../io/cli/print-prose.ts';
+import { runProgram } from '../../io/cli/program.ts';
+import { noteIfGitIgnores, USER_DIRECTORY } from '../../io/cli/user-files.ts';
 import { EPISODE_COUNT } from '../../learn/conformance/generated/scenarios.ts';
 import { DEFAULT_SEED, REQUIRED_STAGES, STAGES } from '../../learn/conformance/stages.ts';
 import { formatEntry } from '../../learn/conformance/transcript.ts';
-import { createColourScheme } from '../../shell/output/colours.ts';
-import { runProgram } from '../../shell/program.ts';
-import { describeError, errorCodeOf, Failure, UsageError } from '../../shell/runtime/failure.ts';
-import { rewriteCommandsForNpx, shellQuote } from '../../shell/runtime/invocation.ts';
 import { printable } from '../../trace/printable.ts';
 import { proseColumns } from '../../trace/wrap-columns.ts';
-import { printProse, printProseOnStderr } from '../common/print-prose.ts';
-import { noteIfGitIgnores, USER_DIRECTORY } from '../common/user-files.ts';
 import { PYTHON_COMMAND } from './launch.ts';
 import { readOptions, type TestOptions } from './options.ts';
 import {

@@ -1,8 +1,8 @@
 /** Turns the user's command into a call of `spawn`, and explains why a command cannot start. */
 import { readFileSync, type Stats, statSync } from 'node:fs';
 import { basename, dirname, extname, resolve, win32 } from 'node:path';
-import { describeError, errorCodeOf } from '../../shell/runtime/failure.ts';
-import { suggestCommand } from '../../shell/runtime/invocation.ts';
+import { describeError, errorCodeOf } from '../../io/cli/failure.ts';
+import { suggestCommand } from '../../io/cli/invocation.ts';
 
 export const PYTHON_COMMAND = process.platform === 'win32' ? 'py' : 'python3';
 

@@ -1,16 +1,16 @@
 /** The command line of `npm run conform`. */
 import { Command } from 'commander';
+import { keepPathsWhole } from '../../io/cli/advice.ts';
+import { UsageError } from '../../io/cli/failure.ts';
+import { commandLine } from '../../io/cli/invocation.ts';
+import { parseArguments, parseWholeNumber } from '../../io/cli/program.ts';
+import { hasOnlyFlags } from '../../io/cli/typos.ts';
 import {
   DEFAULT_SEED,
   REQUIRED_STAGES,
   STAGES,
   type Stage,
 } from '../../learn/conformance/stages.ts';
-import { hasOnlyFlags } from '../../shell/config/typos.ts';
-import { parseArguments, parseWholeNumber } from '../../shell/program.ts';
-import { keepPathsWhole } from '../../shell/runtime/advice.ts';
-import { UsageError } from '../../shell/runtime/failure.ts';
-import { commandLine } from '../../shell/runtime/invocation.ts';
 import { PYTHON_COMMAND } from './launch.ts';
 import { START_TIMEOUT_FACTOR } from './udp-testbed.ts';
 

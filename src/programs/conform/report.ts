@@ -1,5 +1,7 @@
 /** Formats the results of `npm run conform`, as text for people and as JSON for grading scripts. */
 import { join, relative, sep } from 'node:path';
+import { commandLine, rewriteCommandsForNpx, shellQuote } from '../../io/cli/invocation.ts';
+import { wrapProse } from '../../io/cli/print-prose.ts';
 import { EPISODE_COUNT } from '../../learn/conformance/generated/scenarios.ts';
 import { RULE_DOC_PATHS, type Rule } from '../../learn/conformance/mistake.ts';
 import {
@@ -9,11 +11,9 @@ import {
   type Stage,
 } from '../../learn/conformance/stages.ts';
 import { formatEntry } from '../../learn/conformance/transcript.ts';
-import { commandLine, rewriteCommandsForNpx, shellQuote } from '../../shell/runtime/invocation.ts';
 import type { ColourScheme } from '../../trace/line.ts';
 import { printable, shorten } from '../../trace/printable.ts';
 import { wrapColumns } from '../../trace/wrap-columns.ts';
-import { wrapProse } from '../common/print-prose.ts';
 import type { StageResult } from './run-stage.ts';
 
 export const PACKAGE_DIRECTORY = join(import.meta.dirname, '..', '..', '..');

@@ -15,6 +15,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextImmediate } from 'node:timers/promises';
 import type { Uid } from '../../composable-paxos.ts';
+import { removeTree } from '../../io/cli/remove-tree.ts';
+import { freePort, LOOPBACK } from '../../io/processes/free-port.ts';
+import { openSocket } from '../../io/udp/udp-socket.ts';
 import {
   MAX_DATAGRAMS,
   type Ping,
@@ -23,9 +26,6 @@ import {
   type WaitFailure,
 } from '../../learn/conformance/session.ts';
 import { CLIENT, TESTED_UID } from '../../learn/conformance/transcript.ts';
-import { openSocket } from '../../shell/net/udp-socket.ts';
-import { freePort, LOOPBACK } from '../common/free-port.ts';
-import { removeTree } from '../common/remove-tree.ts';
 import { PING_INTERVAL_MS, Pinger } from './pinger.ts';
 import { type ServerCommand, ServerUnderTest, startError } from './server-under-test.ts';
 import { Terminal } from './terminal.ts';

@@ -4,8 +4,8 @@
  * client's request and its answer.
  */
 
-import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
+import type { TraceEvent } from '../../trace/events.ts';
 import { DemoCluster } from './demo-cluster.ts';
 import { narrate, printConclusion, printHeading } from './narration.ts';
 

@@ -5,8 +5,8 @@
  */
 import type { Readable } from 'node:stream';
 import { stripVTControlCharacters } from 'node:util';
-import { createLineReader, MAX_OUTPUT_BYTES } from '../common/line-input.ts';
-import { wrapChildOutput } from '../common/print-prose.ts';
+import { createLineReader, MAX_OUTPUT_BYTES } from '../../io/cli/line-input.ts';
+import { wrapChildOutput } from '../../io/cli/print-prose.ts';
 
 /** How long a line is buffered. A write to disk takes less, unless the machine is very busy. */
 const BUFFER_MS = 300;

@@ -1,9 +1,9 @@
 /** The demo's narration: headings and remarks between the servers' own output. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import chalk from 'chalk';
-import { wantsColour } from '../../shell/output/terminal.ts';
+import { wrapProse } from '../../io/cli/print-prose.ts';
+import { wantsColour } from '../../io/host/terminal.ts';
 import { proseColumns } from '../../trace/wrap-columns.ts';
-import { wrapProse } from '../common/print-prose.ts';
 import { TimestampOrderedWriter } from './lines.ts';
 
 /** The pause before each heading, so that the viewer can follow. */

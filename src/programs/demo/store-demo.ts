@@ -5,14 +5,14 @@
  * start with `--`.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { AsyncClient } from '../../beyond/shell/client/async-client.ts';
-import { ClientNetwork } from '../../beyond/shell/client/client-network.ts';
-import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { NO_AUTHENTICATION } from '../../shell/net/envelope.ts';
-import { Failure } from '../../shell/runtime/failure.ts';
+import { Failure } from '../../io/cli/failure.ts';
+import { AsyncClient } from '../../io/client/async-client.ts';
+import { ClientNetwork } from '../../io/client/client-network.ts';
+import { freePort, LOOPBACK } from '../../io/processes/free-port.ts';
+import { NO_AUTHENTICATION } from '../../io/udp/envelope.ts';
+import type { TraceEvent } from '../../trace/events.ts';
 import { compareLogFiles } from '../check/logs.ts';
-import { freePort, LOOPBACK } from '../common/free-port.ts';
 import type { DemoCluster } from './demo-cluster.ts';
 import { demoOutput, narrate, printCommand, printConclusion, printHeading } from './narration.ts';
 

@@ -3,7 +3,7 @@
  * The question is that block's title, as in `.Question: Why two clocks?`. If the title is only
  * `.Answer`, the question is the preceding text, starting at the word `Exercise`.
  */
-import { Failure } from '../../shell/runtime/failure.ts';
+import { Failure } from '../../io/cli/failure.ts';
 
 /** A question and its answer, both as lines of AsciiDoc. */
 export interface Exercise {

@@ -1,5 +1,5 @@
 /** Converts the subset of AsciiDoc that the exercises use to plain text. */
-import { COMMAND } from '../../shell/runtime/advice.ts';
+import { COMMAND } from '../../io/cli/advice.ts';
 import { WORD_OR_QUOTATION, wrapColumns } from '../../trace/wrap-columns.ts';
 
 /** A line that opens or closes a block: `----`, `....`, `++++`, `====`, or a table's `|===`. */

@@ -2,21 +2,15 @@
 import { performance } from 'node:perf_hooks';
 import type { Command } from 'commander';
 import type { Uid } from '../../composable-paxos.ts';
-import { INVARIANT } from '../../learn/checker/invariants/numbers.ts';
-import { formatFinding, formatViolationKind } from '../../learn/checker/violation.ts';
-import {
-  LEADERLESS_BUG_MIXINS,
-  type LeaderlessBug,
-} from '../../learn/simulation/broken/leaderless.ts';
-import {
-  exploreLeaderless,
-  type LeaderlessScenario,
-} from '../../learn/simulation/explorer/leaderless.ts';
-import { parseWholeNumber } from '../../shell/program.ts';
-import { UsageError } from '../../shell/runtime/failure.ts';
-import { findByName } from '../common/find-by-name.ts';
-import { HEAP_ADVICE, hasHeapRoom } from '../common/heap-room.ts';
-import { printProse } from '../common/print-prose.ts';
+import { UsageError } from '../../io/cli/failure.ts';
+import { findByName } from '../../io/cli/find-by-name.ts';
+import { printProse } from '../../io/cli/print-prose.ts';
+import { parseWholeNumber } from '../../io/cli/program.ts';
+import { HEAP_ADVICE, hasHeapRoom } from '../../io/heap-room.ts';
+import { LEADERLESS_BUG_MIXINS, type LeaderlessBug } from '../../simulator/bugs/leaderless.ts';
+import { exploreLeaderless, type LeaderlessScenario } from '../../simulator/explorer/leaderless.ts';
+import { INVARIANT } from '../../trace/checker/invariants/numbers.ts';
+import { formatFinding, formatViolationKind } from '../../trace/checker/violation.ts';
 
 /** The parsed flags. */
 export interface LeaderlessOptions {

@@ -3,20 +3,20 @@
  * If it finds only a broken rule or an exception, it searches on for two chosen values.
  */
 import { performance } from 'node:perf_hooks';
-import { INVARIANT } from '../../learn/checker/invariants/numbers.ts';
-import { formatFinding, formatViolationKind, HARMS } from '../../learn/checker/violation.ts';
+import { describeError, UsageError } from '../../io/cli/failure.ts';
+import { rewriteCommandsForNpx } from '../../io/cli/invocation.ts';
+import { printProse } from '../../io/cli/print-prose.ts';
+import { HEAP_ADVICE, hasHeapRoom } from '../../io/heap-room.ts';
 import {
   type Exploration,
   Explorer,
   type ExplorerOptions,
   MAX_EXPLORER_STATES,
   type Violation,
-} from '../../learn/simulation/explorer/explorer.ts';
-import { ignoresLateReplies } from '../../learn/simulation/explorer/server.ts';
-import { describeError, UsageError } from '../../shell/runtime/failure.ts';
-import { rewriteCommandsForNpx } from '../../shell/runtime/invocation.ts';
-import { HEAP_ADVICE, hasHeapRoom } from '../common/heap-room.ts';
-import { printProse } from '../common/print-prose.ts';
+} from '../../simulator/explorer/explorer.ts';
+import { ignoresLateReplies } from '../../simulator/explorer/server.ts';
+import { INVARIANT } from '../../trace/checker/invariants/numbers.ts';
+import { formatFinding, formatViolationKind, HARMS } from '../../trace/checker/violation.ts';
 
 /** The size of a system. */
 export type Size = Pick<ExplorerOptions, 'servers' | 'proposers' | 'proposals' | 'crashes'>;

@@ -4,8 +4,8 @@
  */
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
+import { scriptPath } from '../../io/processes/node-arguments.ts';
 import { PROTOCOL_FUNCTIONS } from '../../learn/invent/own-protocol.ts';
-import { scriptPath } from '../common/node-arguments.ts';
 import {
   ACTIVITY_SLOT,
   CALL_COUNT_SLOT,

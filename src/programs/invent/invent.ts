@@ -2,11 +2,11 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { Command } from 'commander';
-import { parseArguments, runProgram } from '../../shell/program.ts';
-import { describeError, errorCodeOf, Failure } from '../../shell/runtime/failure.ts';
+import { describeError, errorCodeOf, Failure } from '../../io/cli/failure.ts';
+import { printProse } from '../../io/cli/print-prose.ts';
+import { parseArguments, runProgram } from '../../io/cli/program.ts';
+import { noteIfGitIgnores } from '../../io/cli/user-files.ts';
 import { proseColumns } from '../../trace/wrap-columns.ts';
-import { printProse } from '../common/print-prose.ts';
-import { noteIfGitIgnores } from '../common/user-files.ts';
 import { checkProtocolInWorker } from './check-in-worker.ts';
 import { formatResult } from './format-result.ts';
 import { SourceWatcher } from './source-watcher.ts';
@@ -19,7 +19,7 @@ const HELP = `
 Writes four short functions into ${DEFAULT_FILE}, unless that file exists. At first they grant \
 every request. Whenever you save the file, or a file that it imports, a model checker searches for \
 a schedule in which two values are chosen, or in which one crash blocks the other servers. The \
-verdicts and their bounds are described in src/programs/README.adoc.
+verdicts and their bounds are described in src/docs/programs.adoc.
 
 Examples:
   npm run invent

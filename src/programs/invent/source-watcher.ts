@@ -2,7 +2,7 @@
 import { realpathSync, unwatchFile, watchFile } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Plugin } from 'esbuild';
-import { build } from '../common/bundler.ts';
+import { build } from '../../io/browser/bundler.ts';
 
 const POLL_INTERVAL_MS = 200;
 

@@ -6,8 +6,8 @@
  */
 import { basename } from 'node:path';
 import { parentPort, workerData } from 'node:worker_threads';
+import { describeError } from '../../io/cli/failure.ts';
 import { InvalidFunctionError, PROTOCOL_FUNCTIONS } from '../../learn/invent/own-protocol.ts';
-import { describeError } from '../../shell/runtime/failure.ts';
 import {
   ACTIVITY_SLOT,
   findDefinitionLine,

@@ -4,22 +4,22 @@
  */
 import { createServer, type Server } from 'node:http';
 import { Command } from 'commander';
-import { PLAYGROUND_PAGE, SAME_DIRECTORY_BOOK_URL } from '../../learn/playground/site-paths.ts';
-import { parseArguments, runProgram } from '../../shell/program.ts';
-import { printAdvice } from '../../shell/runtime/advice.ts';
-import { describeError, UsageError } from '../../shell/runtime/failure.ts';
-import { findCheckoutProblem, PROJECT } from '../book/checkout.ts';
-import { warnAboutIgnoredFlags } from '../common/ignored-flags.ts';
-import { addOpenOption, openBrowser } from '../common/open-browser.ts';
+import { addOpenOption, openBrowser } from '../../io/browser/open-browser.ts';
 import {
   addListenOptions,
   type ListenOptions,
   parseListenOptions,
   startHttpServer,
-} from '../common/page-server.ts';
-import { printProse } from '../common/print-prose.ts';
-import { checkOutput, type OutputKind, writeOutput } from '../common/write-output.ts';
-import { buildPlayground } from './build.ts';
+} from '../../io/browser/page-server.ts';
+import { printAdvice } from '../../io/cli/advice.ts';
+import { describeError, UsageError } from '../../io/cli/failure.ts';
+import { warnAboutIgnoredFlags } from '../../io/cli/ignored-flags.ts';
+import { printProse } from '../../io/cli/print-prose.ts';
+import { parseArguments, runProgram } from '../../io/cli/program.ts';
+import { checkOutput, type OutputKind, writeOutput } from '../../io/cli/write-output.ts';
+import { PLAYGROUND_PAGE, SAME_DIRECTORY_BOOK_URL } from '../../learn/playground/site-paths.ts';
+import { buildPlayground } from '../book/build-playground.ts';
+import { findCheckoutProblem, PROJECT } from '../book/checkout.ts';
 import { readStoryToOpen } from './story-to-open.ts';
 
 const PLAYGROUND: OutputKind = {

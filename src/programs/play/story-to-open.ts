@@ -1,11 +1,11 @@
 /** The story file with which `npm run play -- FILE` opens the playground. */
 import { basename } from 'node:path';
+import { describeError, Failure } from '../../io/cli/failure.ts';
+import { rewriteCommandsForNpx, shellQuote } from '../../io/cli/invocation.ts';
 import type { NamedStory } from '../../learn/playground/page/expert-state.ts';
 import { formatScript, parseScript } from '../../learn/playground/script.ts';
 import { isTextbookStory } from '../../learn/textbook/story.ts';
-import { describeError, Failure } from '../../shell/runtime/failure.ts';
-import { rewriteCommandsForNpx, shellQuote } from '../../shell/runtime/invocation.ts';
-import { parseAndExecute, readStory } from '../common/story-file.ts';
+import { parseAndExecute, readStory } from '../simulate/story-file.ts';
 
 export interface StoryToOpen {
   readonly story: NamedStory;

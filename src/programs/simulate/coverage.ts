@@ -1,12 +1,20 @@
 /** Sums up how often the runs of all seeds reached each situation. */
+
+import { printProse } from '../../io/cli/print-prose.ts';
 import {
   LEADERLESS_SITUATIONS,
   type LeaderlessSituation,
-} from '../../learn/simulation/leaderless-situations.ts';
-import { LEASE_SITUATIONS, SITUATIONS, type Situation } from '../../learn/simulation/situations.ts';
-import { STORE_SITUATIONS, type StoreSituation } from '../../learn/simulation/store-situations.ts';
+} from '../../simulator/coverage/leaderless-situations.ts';
+import {
+  LEASE_SITUATIONS,
+  SITUATIONS,
+  type Situation,
+} from '../../simulator/coverage/situations.ts';
+import {
+  STORE_SITUATIONS,
+  type StoreSituation,
+} from '../../simulator/coverage/store-situations.ts';
 import { proseColumns, wrapColumns } from '../../trace/wrap-columns.ts';
-import { printProse } from '../common/print-prose.ts';
 import type { Options } from './options.ts';
 
 type AnySituation = Situation | StoreSituation | LeaderlessSituation;

@@ -1,10 +1,11 @@
 /** Searches on from the violation of a seed for a harm. */
-import { generateScheduleFor } from '../../learn/simulation/generate-schedule.ts';
-import { run } from '../../learn/simulation/run.ts';
-import { playOn } from '../../learn/simulation/search/play-on.ts';
-import { scheduleToCommands } from '../../learn/simulation/search/schedule-to-story.ts';
-import { type ShowProgress, shorten } from '../../learn/simulation/search/shorten.ts';
-import { endsInHarm, type Finding, shrink } from '../../learn/simulation/search/shrink.ts';
+
+import { run } from '../../simulator/run.ts';
+import { generateScheduleFor } from '../../simulator/schedules/generate-schedule.ts';
+import { playOn } from '../../simulator/shrinking/play-on.ts';
+import { scheduleToCommands } from '../../simulator/shrinking/schedule-to-story.ts';
+import { type ShowProgress, shorten } from '../../simulator/shrinking/shorten.ts';
+import { endsInHarm, type Finding, shrink } from '../../simulator/shrinking/shrink.ts';
 import type { Options } from './options.ts';
 
 /** The budget of each step, in events. For comparison, the 200 default seeds have about 800,000. */

@@ -1,6 +1,6 @@
 /** Reports of progress: one line that changes on a terminal, and a line now and then elsewhere. */
 import { performance } from 'node:perf_hooks';
-import { withFirstSlip } from '../common/layer-warnings.ts';
+import { withFirstSlip } from './layer-warnings.ts';
 
 const CLEAR_LINE = '\r\u001b[K';
 const PROGRESS_INTERVAL_MS = 1_000;

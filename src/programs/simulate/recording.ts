@@ -1,17 +1,18 @@
 /** What a run can be turned into: a trace, a diagram, and the output of its servers. */
-import type { TraceEvent } from '../../beyond/trace/events.ts';
-import { encodeTraceLine } from '../../beyond/trace/format.ts';
-import type { Violation } from '../../learn/checker/invariants/checker.ts';
-import { buildDiagram } from '../../learn/diagram/diagram.ts';
-import type { Machine } from '../../learn/simulation/machine.ts';
-import { run, type Variant } from '../../learn/simulation/run.ts';
-import type { Schedule } from '../../learn/simulation/schedule/actions.ts';
-import { recordMasterStatus } from '../../learn/simulation/world.ts';
+
+import { type OutputKind, writeOutput } from '../../io/cli/write-output.ts';
+import { writeDiagram } from '../../io/trace-files/write-diagram.ts';
+import { run, type Variant } from '../../simulator/run.ts';
+import type { Schedule } from '../../simulator/schedules/actions.ts';
+import type { Machine } from '../../simulator/world/machine.ts';
+import { recordMasterStatus } from '../../simulator/world/world.ts';
+import type { Violation } from '../../trace/checker/invariants/checker.ts';
 import { ConsoleLines } from '../../trace/console.ts';
+import { buildDiagram } from '../../trace/diagram/diagram.ts';
+import type { TraceEvent } from '../../trace/events.ts';
+import { encodeTraceLine } from '../../trace/format.ts';
 import { withoutHeartbeats } from '../../trace/heartbeats.ts';
 import { NO_COLOURS } from '../../trace/line.ts';
-import { writeDiagram } from '../common/write-diagram.ts';
-import { type OutputKind, writeOutput } from '../common/write-output.ts';
 
 /** The default file for the trace of a violation. */
 export const VIOLATION_FILE = 'violation.ndjson';

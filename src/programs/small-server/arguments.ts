@@ -3,12 +3,12 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import type { Uid } from '../../composable-paxos.ts';
-import { type Cluster, isLoopback } from '../../shell/config/cluster.ts';
-import { readClusterFile } from '../../shell/config/cluster-file.ts';
-import { keepLoggingAfterFailure } from '../../shell/output/redirected.ts';
-import { keepPathsWhole } from '../../shell/runtime/advice.ts';
-import { printFatalError } from '../../shell/runtime/failure.ts';
-import { resolveStateDirectory } from '../../shell/storage/directories.ts';
+import { keepPathsWhole } from '../../io/cli/advice.ts';
+import { printFatalError } from '../../io/cli/failure.ts';
+import { keepLoggingAfterFailure } from '../../io/cli/redirected.ts';
+import { type Cluster, isLoopback } from '../../io/cluster.ts';
+import { readClusterFile } from '../../io/cluster-file.ts';
+import { resolveStateDirectory } from '../../io/disk/directories.ts';
 
 /** Returns the arguments, or exits if they are invalid. Prepares the state directory and log. */
 export function readArguments(): { uid: Uid; cluster: Cluster; statePath: string } {

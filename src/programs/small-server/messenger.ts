@@ -1,13 +1,13 @@
 /** The network of the small server: one UDP socket, and one JSON object in each datagram. */
 import { createSocket, type RemoteInfo } from 'node:dgram';
 import type { Uid } from '../../composable-paxos.ts';
+import { decodeDatagram, isClientMessage, isPeerMessage } from '../../datagrams.ts';
 import type { ClientAddress, Messenger } from '../../environment.ts';
+import { printFatalError } from '../../io/cli/failure.ts';
+import { type Address, addressOf, type Cluster, splitAddress } from '../../io/cluster.ts';
 import type { PeerMessage, Reply } from '../../messages.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
-import { type Address, addressOf, type Cluster, splitAddress } from '../../shell/config/cluster.ts';
-import { printFatalError } from '../../shell/runtime/failure.ts';
 import { printable } from '../../trace/printable.ts';
-import { decodeDatagram, isClientMessage, isPeerMessage } from '../../wire/datagrams.ts';
 
 /** We skip the binary datagrams of real servers, which begin with a byte up to this one. */
 const MAX_CONTROL_BYTE = 3;

@@ -3,7 +3,7 @@ import * as fs from 'node:fs';
 import { dirname } from 'node:path';
 import type { Storage } from '../../environment.ts';
 import type { ServerState } from '../../state.ts';
-import { formatId } from '../../wire/text-providers.ts';
+import { formatId } from '../../trace/text-providers.ts';
 
 export class SmallStateFile implements Storage {
   readonly #path: string;

@@ -2,13 +2,14 @@
  * Runs a lesson as a terminal quiz. The quiz stops at each question and reads the user's answer.
  * Then it continues the simulation, which shows the right answer.
  */
+
+import { wrapProse } from '../../io/cli/print-prose.ts';
+import { Prompt } from '../../io/cli/prompt.ts';
 import type { Answer, Paragraph } from '../../learn/playground/questions.ts';
 import { formatStoryComment, parseScript, type ScriptItem } from '../../learn/playground/script.ts';
 import { StorySession } from '../../learn/playground/story-session.ts';
 import { printable } from '../../trace/printable.ts';
 import { proseColumns, wrapColumns } from '../../trace/wrap-columns.ts';
-import { wrapProse } from '../common/print-prose.ts';
-import { Prompt } from '../common/prompt.ts';
 import { wrapComments, wrapReports } from './terminal-story.ts';
 
 /** An answer is one digit. A longer line is truncated, and rejected like any invalid answer. */

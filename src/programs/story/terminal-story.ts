@@ -1,11 +1,11 @@
 /** Lays a story out for a reader at a terminal. A pipe gets the story as a file instead. */
 
-import { hasChanged, isReport } from '../../learn/simulation/story/difference.ts';
-import type { Replay } from '../../learn/simulation/story/replay.ts';
-import { COMMAND } from '../../shell/runtime/advice.ts';
+import { COMMAND } from '../../io/cli/advice.ts';
+import { wrapProse } from '../../io/cli/print-prose.ts';
+import { hasChanged, isReport } from '../../simulator/stories/difference.ts';
+import type { Replay } from '../../simulator/stories/replay.ts';
 import { columnsOf, printable } from '../../trace/printable.ts';
 import { wrapColumns } from '../../trace/wrap-columns.ts';
-import { wrapProse } from '../common/print-prose.ts';
 
 export const CHANGED_RUN = 'The comments describe the recorded run. This run differs from it.';
 const STORY_IS_ABOVE = 'The verdict. Scroll up to read the whole run.';

@@ -11,11 +11,11 @@
  * the other servers' traces show about that server.
  */
 import { type Stats, statSync } from 'node:fs';
-import type { TraceEvent } from '../../beyond/trace/events.ts';
 import type { Uid } from '../../composable-paxos.ts';
+import { LateServerError, TracedServers, TraceStream } from '../../io/trace-files/read-traces.ts';
+import { TraceError } from '../../io/trace-files/trace.ts';
 import type { ServerState } from '../../state.ts';
-import { LateServerError, TracedServers, TraceStream } from '../common/read-traces.ts';
-import { TraceError } from '../common/trace.ts';
+import type { TraceEvent } from '../../trace/events.ts';
 
 /** How long a trace may stay empty before a note is printed. */
 const EMPTY_NOTE_AFTER_MS = 1_000;

@@ -1,9 +1,9 @@
 /** `npm run watch`: serves a live diagram of traces that are still growing. */
 import { Command } from 'commander';
-import { parseArguments, runProgram } from '../../shell/program.ts';
-import { UsageError } from '../../shell/runtime/failure.ts';
-import { addListenOptions, parseListenOptions } from '../common/page-server.ts';
-import { printProse } from '../common/print-prose.ts';
+import { addListenOptions, parseListenOptions } from '../../io/browser/page-server.ts';
+import { UsageError } from '../../io/cli/failure.ts';
+import { printProse } from '../../io/cli/print-prose.ts';
+import { parseArguments, runProgram } from '../../io/cli/program.ts';
 import { LiveDiagram } from './live-diagram.ts';
 
 const HELP = `

@@ -10,8 +10,8 @@ import { Peers, type Scenario } from '../../../src/learn/conformance/peers.ts';
 import { Session, type Testbed, type Wait } from '../../../src/learn/conformance/session.ts';
 import { DEFAULT_SEED, type Stage } from '../../../src/learn/conformance/stages.ts';
 import { CLIENT, excerptOf, TESTED_UID } from '../../../src/learn/conformance/transcript.ts';
-import { Random } from '../../../src/learn/simulation/random.ts';
 import type { StageResult } from '../../../src/programs/conform/run-stage.ts';
+import { Random } from '../../../src/simulator/world/random.ts';
 
 const TIMEOUT_MS = 15_000;
 const OPTIONAL_WAIT_MS = 1_000;

@@ -2,22 +2,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { applyLink, CHAIN_EXTENSIONS, EMPTY_CHAIN } from '../../../src/chain.ts';
+import { decodeDatagram } from '../../../src/datagrams.ts';
+import { digestOf } from '../../../src/digest.ts';
+import { isLink } from '../../../src/fields.ts';
+import { HEARTBEAT_SCHEMAS } from '../../../src/heartbeat-strategy.ts';
 import {
   CLIENT_REPLY_SCHEMAS,
   CLIENT_REQUEST_SCHEMAS,
   FORWARDING_SCHEMAS,
   TRANSFER_SCHEMAS,
-} from '../../../src/client/messages.ts';
-import { digestOf } from '../../../src/digest.ts';
-import { isLink } from '../../../src/fields.ts';
-import { HEARTBEAT_SCHEMAS } from '../../../src/heartbeat-strategy.ts';
+} from '../../../src/layers/clients/messages.ts';
+import { REJOIN_SCHEMAS } from '../../../src/layers/lost-disk/rejoin-strategy.ts';
 import { RULE_DOC_PATHS } from '../../../src/learn/conformance/mistake.ts';
 import { REQUIRED_STAGES, STAGES } from '../../../src/learn/conformance/stages.ts';
 import { CLIENT_SCHEMAS, PEER_SCHEMAS } from '../../../src/messages.ts';
-import { REJOIN_SCHEMAS } from '../../../src/trouble/rejoin-strategy.ts';
-import { decodeDatagram } from '../../../src/wire/datagrams.ts';
 import { LISTINGS, readBookFile } from '../../support/book.ts';
-import { listStaticImports } from '../../support/sources.ts';
 import { ONE_FILE_SERVER, STARTER } from './servers.ts';
 
 const WIRE_PAGE = 'src/docs/wire-protocol.adoc';
@@ -53,17 +52,6 @@ test('the wire protocol page has a decodable example of every message type', () 
     return decoded.message.type;
   });
   assert.deepEqual([...new Set(types)].sort(), Object.keys(SCHEMAS).sort());
-});
-
-test('only the three expected files register message schemas for the basic server', () => {
-  const definers = listStaticImports('server.ts').filter((path) => {
-    return /Object\.assign\(MESSAGE_SCHEMAS|MESSAGE_SCHEMAS\.\w+\S* = /.test(readBookFile(path));
-  });
-  assert.deepEqual(definers, [
-    'src/client/messages.ts',
-    'src/heartbeat-strategy.ts',
-    'src/trouble/rejoin-strategy.ts',
-  ]);
 });
 
 test('the wire protocol page lists the exact fields of every message type', () => {

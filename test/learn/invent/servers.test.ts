@@ -6,11 +6,11 @@ import type { Memory, Protocol } from '../../../src/learn/invent/checker.ts';
 import { buildProtocol, PAXOS_DESIGN } from '../../../src/learn/invent/designs.ts';
 import { memoryToSave, rolesOf } from '../../../src/learn/invent/roles.ts';
 import { serverNames } from '../../../src/learn/invent/scenarios.ts';
-import type { ReplicaClass } from '../../../src/learn/simulation/machine.ts';
-import { PlainReplica } from '../../../src/learn/simulation/replicas.ts';
-import { run } from '../../../src/learn/simulation/run.ts';
-import { generateSchedule } from '../../../src/learn/simulation/schedule.ts';
-import { World } from '../../../src/learn/simulation/world.ts';
+import { run } from '../../../src/simulator/run.ts';
+import { generateSchedule } from '../../../src/simulator/schedules/schedule.ts';
+import type { ReplicaClass } from '../../../src/simulator/world/machine.ts';
+import { PlainReplica } from '../../../src/simulator/world/replicas.ts';
+import { World } from '../../../src/simulator/world/world.ts';
 import { ByMyRules } from '../../examples/by-my-rules.ts';
 
 const paxos = buildProtocol(PAXOS_DESIGN);

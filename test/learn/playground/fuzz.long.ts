@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, before, suite, type TestContext, test } from 'node:test';
 import type { Page } from 'playwright-core';
-import { Random } from '../../../src/learn/simulation/random.ts';
-import { executeStory } from '../../../src/learn/simulation/story/story.ts';
+import { executeStory } from '../../../src/simulator/stories/story.ts';
+import { Random } from '../../../src/simulator/world/random.ts';
 import { closeBrowser, openBrowser, skip } from '../../support/browser.ts';
 import {
   copyStoryFromPage,

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
+import { listFiles } from '../../../src/io/cli/list-files.ts';
 import { fitSlots } from '../../../src/learn/playground/chosen-strip.ts';
 import { GOALS } from '../../../src/learn/playground/goals.ts';
 import { checkLesson, Lesson } from '../../../src/learn/playground/lesson.ts';
@@ -21,11 +22,10 @@ import { buildScene } from '../../../src/learn/playground/scene-of-run.ts';
 import { formatScript, parseScript } from '../../../src/learn/playground/script.ts';
 import { parseFragment } from '../../../src/learn/playground/share.ts';
 import { buildSketch } from '../../../src/learn/playground/sketch.ts';
-import { executeStory } from '../../../src/learn/simulation/story/story.ts';
-import { listFiles } from '../../../src/programs/common/list-files.ts';
-import { findLessonProblems } from '../../../src/programs/play/build.ts';
-import { adviseOnWaits } from '../../lab/rewrite/waits.ts';
+import { findLessonProblems } from '../../../src/programs/book/build-playground.ts';
+import { executeStory } from '../../../src/simulator/stories/story.ts';
 import { projectUrl } from '../../support/project.ts';
+import { adviseOnWaits } from '../../tools/rewrite/waits.ts';
 
 const DIRECTORY = projectUrl('test/stories/lessons/');
 const VERSION_1_DIRECTORY = projectUrl('test/stored-data/1.0/');
@@ -111,7 +111,7 @@ suite('The playground lesson', () => {
   }
 
   test('is listed in the book with its URL', () => {
-    const chapter = readFileSync(projectUrl('src/learn/playground/README.adoc'), 'utf8');
+    const chapter = readFileSync(projectUrl('src/docs/playground.adoc'), 'utf8');
     const listed = [...chapter.matchAll(/`#lesson=([\w-]+)`/g)].map(([, name]) => name);
     assert.deepEqual(listed, Object.keys(LESSON_FOLLOW_UPS));
   });

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
 import { deflateRawSync } from 'node:zlib';
+import { listFiles } from '../../../src/io/cli/list-files.ts';
 import {
   Autopilot,
   findStopEvent,
@@ -19,10 +20,9 @@ import { buildScene } from '../../../src/learn/playground/scene-of-run.ts';
 import { formatScript, parseScript } from '../../../src/learn/playground/script.ts';
 import { encodeStoryFragment, parseFragment } from '../../../src/learn/playground/share.ts';
 import { StorySession } from '../../../src/learn/playground/story-session.ts';
-import { ALL_BUGS, findBug } from '../../../src/learn/simulation/broken/all.ts';
-import { Random } from '../../../src/learn/simulation/random.ts';
-import { COMMANDS, executeStory } from '../../../src/learn/simulation/story/story.ts';
-import { listFiles } from '../../../src/programs/common/list-files.ts';
+import { ALL_BUGS, findBug } from '../../../src/simulator/bugs/all.ts';
+import { COMMANDS, executeStory } from '../../../src/simulator/stories/story.ts';
+import { Random } from '../../../src/simulator/world/random.ts';
 import { quickOrLong, quickSample } from '../../support/extent.ts';
 import { projectUrl } from '../../support/project.ts';
 import { doAll, playAll, sessionAfterCommands } from '../../support/replayed-story.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type FoundViolation, trySeed } from '../../../src/learn/playground/find-violation.ts';
-import { findBug } from '../../../src/learn/simulation/broken/all.ts';
-import { executeStory } from '../../../src/learn/simulation/story/story.ts';
+import { findBug } from '../../../src/simulator/bugs/all.ts';
+import { executeStory } from '../../../src/simulator/stories/story.ts';
 import { storiesOfBug } from '../../support/break-story.ts';
 
 // Each row has a broken rule, a seed known to fail (to avoid a long search), and a pattern that the

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
+import { listFiles } from '../../../src/io/cli/list-files.ts';
 import type { Membership, ServerSnapshot } from '../../../src/learn/playground/cluster-snapshot.ts';
 import {
   type Box,
@@ -27,9 +28,8 @@ import { formatSceneMessage, type SceneMessage } from '../../../src/learn/playgr
 import { layOutScene, sceneArea } from '../../../src/learn/playground/scene-layout.ts';
 import { buildScene } from '../../../src/learn/playground/scene-of-run.ts';
 import type { StorySession } from '../../../src/learn/playground/story-session.ts';
-import { Random } from '../../../src/learn/simulation/random.ts';
 import type { Message } from '../../../src/messages.ts';
-import { listFiles } from '../../../src/programs/common/list-files.ts';
+import { Random } from '../../../src/simulator/world/random.ts';
 import { quickSample } from '../../support/extent.ts';
 import { projectUrl } from '../../support/project.ts';
 import { doAll, sessionAfterCommands } from '../../support/replayed-story.ts';

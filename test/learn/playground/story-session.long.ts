@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { StorySession } from '../../../src/learn/playground/story-session.ts';
-import { Random } from '../../../src/learn/simulation/random.ts';
+import { Random } from '../../../src/simulator/world/random.ts';
 import { assertReplayed, END, playAll, STORIES } from '../../support/replayed-story.ts';
 
 suite('A story session of 500 commands', () => {

@@ -9,10 +9,10 @@ import {
   parseScript,
 } from '../../../src/learn/playground/script.ts';
 import { CANNOT_SPLIT_MESSAGE, StorySession } from '../../../src/learn/playground/story-session.ts';
-import { Random } from '../../../src/learn/simulation/random.ts';
-import { escapeStoryValue } from '../../../src/learn/simulation/story/escaping.ts';
-import { ordinal } from '../../../src/learn/simulation/story/grammar.ts';
-import { executeStory } from '../../../src/learn/simulation/story/story.ts';
+import { escapeStoryValue } from '../../../src/simulator/stories/escaping.ts';
+import { ordinal } from '../../../src/simulator/stories/grammar.ts';
+import { executeStory } from '../../../src/simulator/stories/story.ts';
+import { Random } from '../../../src/simulator/world/random.ts';
 import { printable } from '../../../src/trace/printable.ts';
 import { quickOrLong } from '../../support/extent.ts';
 import {

@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClientLink, Link } from '../../../src/chain.ts';
-import { ClientAnswers } from '../../../src/client/answers.ts';
-import { LeaderTracking } from '../../../src/client/tracking.ts';
 import type { AbstractQueue, AbstractResolution, Refusal } from '../../../src/contracts.ts';
+import { ClientAnswers } from '../../../src/layers/clients/answers.ts';
+import { LeaderTracking } from '../../../src/layers/clients/tracking.ts';
+import { Rejoin } from '../../../src/layers/lost-disk/rejoin-strategy.ts';
 import { Gossip } from '../../../src/learn/strategies/gossip.ts';
 import { TakingTurns } from '../../../src/learn/strategies/taking-turns.ts';
 import { MasterLeases } from '../../../src/master-strategy.ts';
 import { type Constructor, ReplicatedValue } from '../../../src/replicated-value.ts';
 import { BackoffResolution } from '../../../src/resolution-strategy.ts';
-import { Rejoin } from '../../../src/trouble/rejoin-strategy.ts';
 import { UpdateQueue } from '../../../src/update-queue.ts';
 import { NoShouting } from '../../examples/no-shouting.ts';
 import { Tally } from '../../examples/tally.ts';

@@ -4,9 +4,6 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { testUpToDate } from '../../lab/rewrite/derived-file.ts';
-import { STRATEGIES_TABLE } from '../../lab/rewrite/strategies-table.ts';
-import { transpileText } from '../../lab/transpile.ts';
 import { LISTINGS } from '../../support/book.ts';
 import {
   assertPrints,
@@ -19,6 +16,9 @@ import {
 import { PROJECT } from '../../support/project.ts';
 import { editSource, readSourceFile } from '../../support/sources.ts';
 import { simulateStrategy } from '../../support/strategies.ts';
+import { testUpToDate } from '../../tools/rewrite/derived-file.ts';
+import { STRATEGIES_TABLE } from '../../tools/rewrite/strategies-table.ts';
+import { transpileText } from '../../tools/transpile.ts';
 
 const ALTERNATIVES = ['TakingTurns', 'Gossip'];
 const CHAPTER_LISTINGS = LISTINGS.filter(

@@ -1,8 +1,9 @@
 /** One seeded run of the textbook log: faults, and then none. The ledger judges every turn. */
-import { Random } from '../../../src/learn/simulation/random.ts';
+
 import { Cluster, type Packet } from '../../../src/learn/textbook/cluster.ts';
 import { findStuckLog, findTwoValues } from '../../../src/learn/textbook/harm.ts';
 import { LogServer, NO_OP, type Outgoing } from '../../../src/learn/textbook/textbook-log.ts';
+import { Random } from '../../../src/simulator/world/random.ts';
 
 const EPISODES = 40;
 

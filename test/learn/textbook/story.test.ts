@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { listFiles } from '../../../src/io/cli/list-files.ts';
 import { executeTextbookStory } from '../../../src/learn/textbook/story.ts';
 import { drawSnapshot, type Snapshot } from '../../../src/learn/textbook/story-grid.ts';
 import { LogServer } from '../../../src/learn/textbook/textbook-log.ts';
 import { formatTextbookVerdict } from '../../../src/learn/textbook/verdict.ts';
 import { describeTextbookLines } from '../../../src/programs/book/stories/figure-lines.ts';
-import { listFiles } from '../../../src/programs/common/list-files.ts';
 import { projectUrl } from '../../support/project.ts';
 
 const STORIES = projectUrl('test/stories/textbook/');

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { before, suite, test } from 'node:test';
-import { executeStory } from '../../../src/learn/simulation/story/story.ts';
 import { readBreakData } from '../../../src/programs/book/pane-data.ts';
 import { ProjectFiles } from '../../../src/programs/book/project-files.ts';
 import type { StoryRun } from '../../../src/programs/book/stories/results.ts';
 import { runStories } from '../../../src/programs/book/stories/run-stories.ts';
+import { executeStory } from '../../../src/simulator/stories/story.ts';
 import { PROJECT } from '../../support/project.ts';
 import { describeFrame, outputLine, runsOf } from './decisions-support.ts';
 

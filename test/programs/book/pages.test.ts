@@ -10,6 +10,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { startHttpServer } from '../../../src/io/browser/page-server.ts';
 import { applyBreak } from '../../../src/programs/book/break-it.ts';
 import { diffLines } from '../../../src/programs/book/line-diff.ts';
 import { LiveSite } from '../../../src/programs/book/live-site.ts';
@@ -20,7 +21,6 @@ import { locateQuotation } from '../../../src/programs/book/quotation.ts';
 import { readNavigation } from '../../../src/programs/book/render/navigation.ts';
 import { createBookServer } from '../../../src/programs/book/serve.ts';
 import { Site } from '../../../src/programs/book/site.ts';
-import { startHttpServer } from '../../../src/programs/common/page-server.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
 const README = `= Small book

@@ -1,9 +1,10 @@
 /** Compares the stage at each line of a story with what the lines so far have said. */
-import type { TraceEvent } from '../../../src/beyond/trace/events.ts';
+
 import type { SceneMessage } from '../../../src/learn/playground/scene.ts';
-import { eventOf, type Line } from '../../../src/learn/simulation/story/output-line.ts';
 import type { Recording } from '../../../src/programs/book/stories/scenes.ts';
-import { formatId } from '../../../src/wire/text-providers.ts';
+import { eventOf, type Line } from '../../../src/simulator/stories/output-line.ts';
+import type { TraceEvent } from '../../../src/trace/events.ts';
+import { formatId } from '../../../src/trace/text-providers.ts';
 
 const ENDS_PROCESS = ['crash', 'fail', 'stop'];
 

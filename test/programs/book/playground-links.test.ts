@@ -1,11 +1,11 @@
 /** Tests the book's links to lessons, exercises, stories and designs in the playground. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { listFiles } from '../../../src/io/cli/list-files.ts';
 import { ALL_DESIGNS, formatDesign } from '../../../src/learn/invent/designs.ts';
 import { GOALS } from '../../../src/learn/playground/goals.ts';
 import { LESSON_FOLLOW_UPS, lessonSlug } from '../../../src/learn/playground/lesson-follow-ups.ts';
-import { findBug } from '../../../src/learn/simulation/broken/all.ts';
-import { listFiles } from '../../../src/programs/common/list-files.ts';
+import { findBug } from '../../../src/simulator/bugs/all.ts';
 import { PROSE, readBookFile } from '../../support/book.ts';
 import { STORY_NAMES } from '../../support/diagram-inputs.ts';
 import { projectUrl } from '../../support/project.ts';

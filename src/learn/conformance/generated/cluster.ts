@@ -2,7 +2,7 @@
 import type { Link } from '../../../chain.ts';
 import { compareProposalIds, RESERVED_NUMBER, type Uid } from '../../../composable-paxos.ts';
 import type { Message, PeerMessage } from '../../../messages.ts';
-import { Random } from '../../simulation/random.ts';
+import { Random } from '../../../simulator/world/random.ts';
 import type { Session } from '../session.ts';
 import { CLIENT, inInstance, sentByServer, TESTED_UID, type Transcript } from '../transcript.ts';
 import { type Crashes, promisedIdIn, situationOf } from './crashes.ts';

@@ -4,7 +4,7 @@
  */
 import type { Link } from '../../../chain.ts';
 import { quorumOf, type Uid } from '../../../composable-paxos.ts';
-import type { Random } from '../../simulation/random.ts';
+import type { Random } from '../../../simulator/world/random.ts';
 import { TESTED_UID } from '../transcript.ts';
 import type { Cluster } from './cluster.ts';
 import { CALM, type Weather } from './network.ts';

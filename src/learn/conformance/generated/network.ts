@@ -1,7 +1,7 @@
 /** The network of a generated schedule. Its time is simulated, and is measured in ticks. */
 import type { Uid } from '../../../composable-paxos.ts';
 import { PEER_SCHEMAS, type PeerMessage } from '../../../messages.ts';
-import { Random } from '../../simulation/random.ts';
+import { Random } from '../../../simulator/world/random.ts';
 import { TESTED_UID } from '../transcript.ts';
 
 export interface Packet {

@@ -7,7 +7,7 @@
 import type { Link } from '../../../chain.ts';
 import type { Uid } from '../../../composable-paxos.ts';
 import { isPrepareOrAccept } from '../../../messages.ts';
-import { Random } from '../../simulation/random.ts';
+import { Random } from '../../../simulator/world/random.ts';
 import { Mistake } from '../mistake.ts';
 import { QUEUE_RULE } from '../peers.ts';
 import type { Session } from '../session.ts';

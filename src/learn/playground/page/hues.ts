@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
 /** The servers' colours, which are the same as in the space-time diagram. */
-import { cssVariablePalette, MAX_HUES } from '../../diagram/palette.ts';
+import { cssVariablePalette, MAX_HUES } from '../../../trace/diagram/palette.ts';
 
 /** The palette, as references to CSS variables that follow the theme. */
 export const PALETTE = cssVariablePalette();

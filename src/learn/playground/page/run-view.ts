@@ -7,12 +7,12 @@
  * together. The row and the lines of the current turn have the CSS class `now`.
  */
 
-import { buildDiagram } from '../../diagram/diagram.ts';
-import { ARROW_KINDS, filterDiagram } from '../../diagram/filter.ts';
-import { type Layout, layOut } from '../../diagram/layout.ts';
-import { drawLegend } from '../../diagram/legend-and-overview.ts';
-import { drawLaneHeaders, drawPatterns, drawRows } from '../../diagram/svg.ts';
-import { formatLabel } from '../../diagram/text.ts';
+import { buildDiagram } from '../../../trace/diagram/diagram.ts';
+import { ARROW_KINDS, filterDiagram } from '../../../trace/diagram/filter.ts';
+import { type Layout, layOut } from '../../../trace/diagram/layout.ts';
+import { drawLegend } from '../../../trace/diagram/legend-and-overview.ts';
+import { drawLaneHeaders, drawPatterns, drawRows } from '../../../trace/diagram/svg.ts';
+import { formatLabel } from '../../../trace/diagram/text.ts';
 import { turnKey } from '../labels.ts';
 import { button, checkbox } from './controls.ts';
 import { h, svgElement, svgFromMarkup } from './dom.ts';

@@ -6,8 +6,9 @@
  * The search simulates one random seed after another, with one rule of the protocol disabled (a
  * deliberate *bug*). It tries to return the failing run as a story that the page can replay.
  */
-import { INVARIANT } from '../../checker/invariants/numbers.ts';
-import { findBug } from '../../simulation/broken/all.ts';
+
+import { findBug } from '../../../simulator/bugs/all.ts';
+import { INVARIANT } from '../../../trace/checker/invariants/numbers.ts';
 import { type FoundViolation, trySeed } from '../find-violation.ts';
 import { startWorker } from './worker.ts';
 

@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 /** Renders the toolbar of the expert view: the playback controls and the cluster settings. */
 
-import { ALL_BUGS, findBug } from '../../simulation/broken/all.ts';
+import { ALL_BUGS, findBug } from '../../../simulator/bugs/all.ts';
 import { STOP_CONDITIONS, type StopCondition } from '../autopilot.ts';
 import { bookLinkView } from './book.ts';
 import { button, checkbox, select, toggleTheme } from './controls.ts';

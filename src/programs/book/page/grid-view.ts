@@ -1,7 +1,8 @@
 /// <reference lib="dom" />
 /** Draws the textbook log as a table of servers by slots, for its game and its stories. */
-import { THEMES } from '../../../learn/diagram/palette.ts';
+
 import type { Cell, Grid, Row } from '../../../learn/textbook/grid.ts';
+import { THEMES } from '../../../trace/diagram/palette.ts';
 import { h } from './dom.ts';
 
 export function drawGrid({ caption, columns, currentColumn, rows, notes }: Grid): HTMLElement {

@@ -4,7 +4,7 @@ import { attributes, textOf } from './html.ts';
 import type { PageContext } from './page-context.ts';
 
 /** The folder of the diagrams of story excerpts. The stage takes their place, if it runs. */
-const STORY_FIGURES = 'test/figures/';
+const STORY_FIGURES = 'src/docs/pictures/stories/';
 /** The offsets of the image's size in a PNG file, within its IHDR chunk. */
 const PNG_WIDTH_OFFSET = 16;
 const PNG_HEIGHT_OFFSET = 20;

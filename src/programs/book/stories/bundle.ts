@@ -11,8 +11,8 @@
  */
 import { basename, join } from 'node:path';
 import type { Message, Plugin } from 'esbuild';
-import { build, compileErrorsOf } from '../../common/bundler.ts';
-import { serverClassesPlugin } from '../../common/server-classes.ts';
+import { build, compileErrorsOf } from '../../../io/browser/bundler.ts';
+import { serverClassesPlugin } from '../../../io/browser/server-classes.ts';
 import type { EditedFile, WorkerBundle } from './job.ts';
 import { fileOfEachLine, withoutStrings } from './outline.ts';
 import { isProtocolFile, ROLES_FILE, RUNNER_DIRECTORY } from './source-files.ts';

@@ -23,7 +23,7 @@
  * files, which implement Multi-Paxos. In the key-value store and in EPaxos, a cause is found only
  * if it is an `if` that ignores a message or returns a reason.
  */
-import type { TraceEvent } from '../../../beyond/trace/events.ts';
+import type { TraceEvent } from '../../../trace/events.ts';
 import {
   isDispatcher,
   isReportingHelper,

@@ -2,17 +2,14 @@
  * Decides what a figure shows of a story's output. A terminal also prints the time, a server's
  * layers and the checker's reports, and cuts a long line. A figure does none of that.
  */
-import { NO_VALUE } from '../../../learn/simulation/story/actions.ts';
-import {
-  eventOf,
-  formatWholeValue,
-  type Line,
-} from '../../../learn/simulation/story/output-line.ts';
+
 import type { NarratedLine } from '../../../learn/textbook/narrator.ts';
 import type { TextbookResult } from '../../../learn/textbook/story.ts';
 import { countSlots, drawSnapshot, showsHarm } from '../../../learn/textbook/story-grid.ts';
+import { NO_VALUE } from '../../../simulator/stories/actions.ts';
+import { eventOf, formatWholeValue, type Line } from '../../../simulator/stories/output-line.ts';
 import type { LineParts } from '../../../trace/console.ts';
-import { formatId } from '../../../wire/text-providers.ts';
+import { formatId } from '../../../trace/text-providers.ts';
 import { topicOf } from './cause-rules.ts';
 import type { StoryLine } from './results.ts';
 

@@ -3,10 +3,11 @@
  * events: the arrival of a message, and its outcome (such as a promise). The line then refers to
  * the arrival, but the useful call stack is that of the outcome.
  */
-import type { Stamp, TraceEvent } from '../../../beyond/trace/events.ts';
-import type { Line } from '../../../learn/simulation/story/output-line.ts';
+
 import type { Message } from '../../../messages.ts';
+import type { Line } from '../../../simulator/stories/output-line.ts';
 import { isOutcomeOf } from '../../../trace/console.ts';
+import type { Stamp, TraceEvent } from '../../../trace/events.ts';
 import type { CauseFinder } from './cause-finder.ts';
 import type { CodeLocation } from './results.ts';
 

@@ -6,8 +6,9 @@
  * This file patches `Machine`, the class of simulated servers, and `Error`. So it must only be
  * loaded in the instrumented bundle that `bundle.ts` builds, which runs in a thread of its own.
  */
-import type { TraceEvent } from '../../../beyond/trace/events.ts';
-import { Machine } from '../../../learn/simulation/machine.ts';
+
+import { Machine } from '../../../simulator/world/machine.ts';
+import type { TraceEvent } from '../../../trace/events.ts';
 import type { BundleLine, BundleOutline } from './outline.ts';
 import { isProtocolFile, RUNNER_DIRECTORY } from './source-files.ts';
 

@@ -3,8 +3,8 @@
  * as JSON.
  */
 import type { Scene, SceneMessage } from '../../../learn/playground/scene.ts';
-import type { Consequence } from '../../../learn/simulation/story/consequence-types.ts';
 import type { Grid } from '../../../learn/textbook/grid.ts';
+import type { Consequence } from '../../../simulator/stories/consequence-types.ts';
 
 /** A line of source code. */
 export interface CodeLocation {

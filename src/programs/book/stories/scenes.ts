@@ -3,13 +3,8 @@
  * can print several lines, so this takes a snapshot at every event: a line's picture shows nothing
  * that only a later line reports.
  */
-import type { TraceEvent } from '../../../beyond/trace/events.ts';
+
 import type { Uid } from '../../../composable-paxos.ts';
-import {
-  NOT_STARTED_VIEW,
-  type ServerView,
-  viewAfterEvent,
-} from '../../../learn/diagram/server-view.ts';
 import {
   type ClusterSnapshot,
   snapshotCluster,
@@ -18,9 +13,15 @@ import { toSceneMessage } from '../../../learn/playground/message-labels.ts';
 import type { SceneMessage } from '../../../learn/playground/scene.ts';
 import { buildScene } from '../../../learn/playground/scene-of-run.ts';
 import { parseScript } from '../../../learn/playground/script.ts';
-import type { Line } from '../../../learn/simulation/story/output-line.ts';
-import { StoryInterpreter } from '../../../learn/simulation/story/story.ts';
+import type { Line } from '../../../simulator/stories/output-line.ts';
+import { StoryInterpreter } from '../../../simulator/stories/story.ts';
 import { isOutcomeOf } from '../../../trace/console.ts';
+import {
+  NOT_STARTED_VIEW,
+  type ServerView,
+  viewAfterEvent,
+} from '../../../trace/diagram/server-view.ts';
+import type { TraceEvent } from '../../../trace/events.ts';
 import type { Picture, RecordedScene } from './results.ts';
 
 export interface Recording {

@@ -12,24 +12,24 @@ export const ROLES_FILE = 'src/composable-paxos.ts';
 /** The folders of the core Multi-Paxos server. Their subfolders do not count. */
 const CORE_FOLDERS = [
   'src/',
-  'src/client/', // the replies to clients
-  'src/checks/', // the checks of messages and saved states
-  'src/trouble/', // the handling of lost disks
-  'src/wire/', // the encoding of messages
+  'src/layers/', // the check of links
+  'src/layers/clients/', // the replies to clients
+  'src/validation/', // the checks of messages and saved states
+  'src/layers/lost-disk/', // the handling of lost disks
 ];
 
 /** The files and folders whose code replaces a part of the core server. */
 const CORE_REPLACEMENTS = [
   'src/learn/strategies/', // other strategies for retrying and catching up
-  'src/learn/simulation/broken/roles.ts', // deliberate bugs in the proposer, acceptor and learner
-  'src/learn/simulation/broken/layers', // deliberate bugs in the server's mixins
+  'src/simulator/bugs/roles.ts', // deliberate bugs in the proposer, acceptor and learner
+  'src/simulator/bugs/layers', // deliberate bugs in the server's mixins
 ];
 
 /** The folders with further code that runs inside a server. */
 const EXTENSION_FOLDERS = [
-  'src/beyond/store/', // the key-value store
-  'src/beyond/leaderless/', // EPaxos
-  'src/learn/simulation/broken/', // deliberate bugs
+  'src/store/', // the key-value store
+  'src/epaxos/', // EPaxos
+  'src/simulator/bugs/', // deliberate bugs
 ];
 
 /** Whether a file belongs to the core Multi-Paxos server, or replaces a part of it. */

@@ -1,8 +1,0 @@
-/** `ClientSession`: a client with retries and failover. */
-export {
-  type ClientEnvironment,
-  ClientSession,
-  type Options,
-  type Outcome,
-  type SessionRequest,
-} from '../client/session.ts';

@@ -1,0 +1,258 @@
+/** Shared code of the command-line programs: argument parsing, help, signals and fatal errors. */
+import { tmpdir } from 'node:os';
+import { type Command, CommanderError, type Option } from 'commander';
+import { shorten } from '../../trace/printable.ts';
+import { DEFAULT_COLUMNS, proseColumns } from '../../trace/wrap-columns.ts';
+import { keepPathsWhole, wrapSafely } from './advice.ts';
+import { normalizeValues } from './argument-values.ts';
+import { printFatalError, UsageError } from './failure.ts';
+import {
+  commandLine,
+  npmScript,
+  readPackageVersion,
+  rewriteCommandsForNpx,
+  suggestCommand,
+} from './invocation.ts';
+import { checkNpmFlags } from './npm-flags.ts';
+import { exitIfOutputFails } from './redirected.ts';
+import {
+  type Correction,
+  checkOperands,
+  cleanArguments,
+  correctionIfValid,
+  findOption,
+  fixFlagSpelling,
+} from './typos.ts';
+
+/** The help text of the option `--key-file <FILE>`. */
+export const KEY_FILE_HELP = 'a private file with the shared key (or set PAXOS_KEY)';
+
+const MAX_REASON_COLUMNS = 200;
+
+/**
+ * Runs `main`. If it throws, or its output cannot be written, prints the error on stderr and exits
+ * with the error's exit code.
+ */
+export async function runProgram(main: (args: readonly string[]) => Promise<void>): Promise<void> {
+  exitIfOutputFails();
+  process.stdout.on('error', onStdoutClosed);
+  try {
+    const { INIT_CWD = '' } = process.env; // where the user has typed `npm run`
+    keepPathsWhole(process.cwd(), INIT_CWD, import.meta.dirname, tmpdir());
+    await main(process.argv.slice(2));
+  } catch (error) {
+    const code = printFatalError(error);
+    await flushOutput();
+    process.exit(code);
+  }
+}
+
+/** Waits until stdout and stderr are flushed. `process.exit` discards output queued for a pipe. */
+export async function flushOutput(): Promise<void> {
+  for (const stream of [process.stdout, process.stderr]) {
+    if (stream.writableLength === 0) continue;
+    await new Promise<void>((resolve) => stream.write('', () => resolve()));
+  }
+}
+
+/**
+ * Handles a closed stdout, as in `… | head`, by raising SIGINT. Does nothing if the program has its
+ * own error listener on stdout.
+ */
+function onStdoutClosed(): void {
+  process.stdout.off('error', onStdoutClosed);
+  if (process.stdout.listenerCount('error') > 0) return;
+  process.stdout.on('error', () => {}); // ignore writes that fail during shutdown
+  process.kill(process.pid, 'SIGINT');
+}
+
+/** npm forwards a signal within milliseconds; a person takes longer to press Ctrl-C again. */
+const NPM_FORWARD_WINDOW_MS = 500;
+
+/**
+ * Like `process.on(signal, listener)`, but one Ctrl-C calls the listener once. Under npm the signal
+ * can arrive twice, because the terminal signals both npm and this process, and npm forwards it.
+ * The second signal arrives only if npm's shell starts the program with `exec`, as bash does.
+ * Returns a function that removes the listener.
+ */
+export function onSignal(signal: string, listener: () => void): () => void {
+  const isRunByNpm = npmScript() !== null || process.env['npm_lifecycle_event'] === 'npx';
+  let lastMs = Number.NEGATIVE_INFINITY;
+  const deduplicatingListener = () => {
+    if (isRunByNpm && performance.now() - lastMs < NPM_FORWARD_WINDOW_MS) return;
+    listener();
+    lastMs = performance.now(); // read the clock last: the listener may block on disk I/O
+  };
+  process.on(signal, deduplicatingListener);
+  return () => process.off(signal, deduplicatingListener);
+}
+
+export interface ParseOptions {
+  /**
+   * Suggests a correction for a mistake that is specific to one program, or returns null. It
+   * receives the arguments after misspelled flags were fixed.
+   */
+  readonly correct?: (args: readonly string[]) => Correction | null;
+  /** Trailing arguments that are not parsed. They are appended to a suggested command. */
+  readonly rest?: readonly string[];
+}
+
+/**
+ * Parses `args`, and returns the operands; the options are then in `command`. Resolves the option
+ * values that are paths, and trims whitespace from most others. Throws a `UsageError`, with the
+ * corrected command if the mistake is recognisable.
+ */
+export function parseArguments(
+  command: Command,
+  args: readonly string[],
+  { correct = () => null, rest = [] }: ParseOptions = {},
+): readonly string[] {
+  command.exitOverride().allowExcessArguments(false);
+  command.option('--version', 'print the version');
+  command.on('option:version', () => {
+    process.stdout.write(`${readPackageVersion()}\n`);
+    process.exit(0);
+  });
+  command.configureOutput({
+    getOutHelpWidth: () => Number.POSITIVE_INFINITY, // `writeHelp` wraps all of the help
+    writeOut: (help) => writeHelp(rewriteCommandsForNpx(help)),
+    outputError: () => {}, // `printFatalError` prints these errors, like all others
+  });
+  keepPathsWhole(...rest);
+  checkNpmFlags(command, args, rest);
+  const words = cleanArguments(command, args);
+  try {
+    command.parse(words, { from: 'user' });
+    checkOperands(command, words, rest);
+    return normalizeValues(command);
+  } catch (error) {
+    if (!(error instanceof CommanderError)) throw error;
+    if (error.exitCode === 0) process.exit(0); // commander has printed the help
+    const diagnosis = diagnose(command, error, words, correct);
+    const { why } = diagnosis;
+    if (diagnosis.args === null) throw new UsageError(`${why}; ${formatHelpHint(command)}`);
+    const suggestion = suggestCommand('; try: ', command.name(), [...diagnosis.args, ...rest]);
+    // If the whole command cannot be shown, the corrected flags still can.
+    const flags = diagnosis.args.filter((arg) => findOption(command, arg) && !words.includes(arg));
+    const hint = flags.length > 0 ? `use ${flags.join(' ')}` : formatHelpHint(command);
+    throw new UsageError(why + (suggestion || `; ${hint}`));
+  }
+}
+
+/** Explains an error of commander. `args` is the corrected command line, or null. */
+function diagnose(
+  command: Command,
+  { code, message }: CommanderError,
+  typedArgs: readonly string[],
+  suggestCorrection: NonNullable<ParseOptions['correct']>,
+): { readonly why: string; readonly args: readonly string[] | null } {
+  const isExcess = code === 'commander.excessArguments';
+  const excess = command.args.slice(command.registeredArguments.length);
+  keepPathsWhole(...excess);
+  // Strip the `error: ` prefix and the final period from commander's message.
+  const reason = isExcess
+    ? `too many arguments: ${excess.map((word) => JSON.stringify(word)).join(' ')}`
+    : message.replace(/^error: |\.$/g, '').replaceAll('\n', ' ');
+  const why = shorten(reason, MAX_REASON_COLUMNS);
+  const correctedArgs = fixFlagSpelling(command, typedArgs);
+  const isTypo = isExcess || code === 'commander.unknownOption';
+  const isIncomplete = code === 'commander.missingArgument';
+  const programCorrection = isTypo || isIncomplete ? suggestCorrection(correctedArgs) : null;
+  const correction =
+    programCorrection ?? (isTypo ? correctionIfValid(command, why, correctedArgs) : null);
+  return (
+    correction ?? { why: isExcess ? `${why} (a value with spaces needs quotes)` : why, args: null }
+  );
+}
+
+/**
+ * Returns a hint on how to see the help. Under npm it also says to put flags after `--`: otherwise
+ * npm answers `--help` itself, and silently drops some other flags.
+ */
+function formatHelpHint(command: Command): string {
+  if (npmScript() === null) return 'see --help';
+  return `flags go after --, see ${commandLine(command.name(), ['--help'])}`;
+}
+
+/** Matches the start of a list's item: its number, or its term and the gap after it. */
+const TERM = /^ +\d+\. |^ *\S.*? {2,}/;
+/** A longer term does not widen its list. */
+const MAX_TERM_COLUMNS = 29;
+/** A description that has less room beside its term goes below it. */
+const MIN_DESCRIPTION_COLUMNS = 20;
+
+/** Formats a line for each item of a list: its term, and its description in a second column. */
+export function formatHelpList(
+  items: readonly (readonly [term: string, description: string])[],
+): string[] {
+  const lengths = items.map(([term]) => term.length).filter((length) => length <= MAX_TERM_COLUMNS);
+  const width = Math.max(...lengths);
+  return items.map(([term, description]) => `${term.padEnd(width)}  ${description}`);
+}
+
+/**
+ * Breaks a line of help into rows of at most `columns`. The line is a paragraph, an item of a list,
+ * or an indented example, which stays whole. Help is wrapped in a pipe too, which leads to a pager.
+ */
+export function wrapHelp(line: string, columns: number): string[] {
+  if (columns === Number.POSITIVE_INFINITY) return wrapHelp(line, DEFAULT_COLUMNS);
+  if (line.length <= columns) return [line];
+  const [term] = TERM.exec(line) ?? [];
+  if (term === undefined) return line.startsWith(' ') ? [line] : wrapSafely(line, columns);
+  const description = line.slice(term.length);
+  const room = columns - term.length;
+  if (room < MIN_DESCRIPTION_COLUMNS) {
+    return [term.trimEnd(), ...wrapSafely(`      ${description}`, columns)];
+  }
+  const indent = ' '.repeat(term.length);
+  return wrapSafely(description, room).map((row, index) => (index === 0 ? term : indent) + row);
+}
+
+/** Writes a help text to stdout, as `wrapHelp` lays out its lines. */
+export function writeHelp(text: string): void {
+  const columns = proseColumns(process.stdout);
+  const rows = text.split('\n').flatMap((line) => wrapHelp(line, columns));
+  process.stdout.write(rows.join('\n'));
+}
+
+/**
+ * Replaces a command's help with one that fits on one screen: the description, an optional example,
+ * a line for each option that `isShown` accepts, and the additional lines in `extraRows`.
+ */
+export function useShortHelp(
+  command: Command,
+  extraRows: readonly (readonly [flags: string, help: string])[],
+  isShown: (option: Option) => boolean = () => true,
+  example?: string,
+): void {
+  const optionRows = command.options.filter(isShown).map(({ flags, description }) => {
+    return [flags, description] as const;
+  });
+  const columns = Math.max(...[...optionRows, ...extraRows].map(([flags]) => flags.length));
+  const formatRows = (rows: typeof extraRows) =>
+    rows.map(([flags, help]) => `  ${flags.padEnd(columns)}  ${help}\n`).join('');
+  const intro = `${command.description()}\n${example === undefined ? '' : `Example: ${example}\n`}`;
+  const table = `${formatRows(optionRows)}\n${formatRows(extraRows)}`;
+  command.configureHelp({
+    formatHelp: (_, help) => `Usage: ${help.commandUsage(command)}\n${intro}\n${table}`,
+  });
+}
+
+/**
+ * Parses an option's integer value. Throws a `UsageError` unless it is in `min` to `max`. For a
+ * duration or a size, pass the `unit`, which the error names.
+ */
+export function parseWholeNumber(
+  option: string,
+  text: string,
+  min: number,
+  max: number,
+  unit?: 'milliseconds' | 'seconds' | 'megabytes' | 'characters',
+): number {
+  const number = Number(text);
+  if (/^[0-9]+$/.test(text) && number >= min && number <= max) return number;
+  const expected = unit === undefined ? 'a whole number' : `a whole number of ${unit}`;
+  throw new UsageError(
+    `${option} must be ${expected} from ${min} to ${max}, not ${JSON.stringify(text)}`,
+  );
+}

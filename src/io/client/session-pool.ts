@@ -1,0 +1,240 @@
+/**
+ * A pool of client sessions inside the server. Each HTTP request, and each call to a node of the
+ * library, is executed by a session that acts like the command-line client, with the same request
+ * ids and retries. Messages to the local replica bypass the network.
+ */
+import { randomBytes } from 'node:crypto';
+import { performance } from 'node:perf_hooks';
+import type { RequestId } from '../../chain.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import { ClientSession, type Outcome, type SessionRequest } from '../../layers/clients/session.ts';
+import type { ClientMessage, Reply } from '../../messages.ts';
+import { MAX_CLIENT_TABLE_SIZE } from '../../store/client-table.ts';
+import { Alarm } from '../alarm.ts';
+
+/** The outcome of a read or write, with its request id if it was a write. */
+export type PoolResult = Outcome & { readonly requestId: RequestId | null };
+
+/** The part of an `AbortSignal` that the pool uses. */
+type Signal =
+  | {
+      readonly aborted: boolean;
+      addEventListener(type: 'abort', listener: () => void): void;
+      removeEventListener(type: 'abort', listener: () => void): void;
+    }
+  | undefined;
+type ReplyHandler = (from: Uid, reply: Reply) => boolean;
+
+/** Returns a random client id: 16 hexadecimal digits. */
+export function newClientId(): string {
+  return randomBytes(8).toString('hex');
+}
+
+/** Whether a request is a write, as opposed to a query or a status request. */
+function isWrite(request: SessionRequest): request is Extract<SessionRequest, { type: 'request' }> {
+  return request.type === 'request';
+}
+
+/** Returns whether the caller may send this write again under its id. */
+function mayBeRetried(outcome: Outcome): boolean {
+  if (outcome.outcome !== 'refused') return outcome.outcome === 'unknown';
+  return outcome.isProvisional === true;
+}
+
+interface PooledSession {
+  readonly session: ClientSession;
+  /** The voters that the session was created for. */
+  readonly uids: readonly Uid[];
+  /** The ids of its messages that await a reply. */
+  readonly pendingIds: Set<RequestId>;
+  /** The id of its current write; null if it has sent none for the current request. */
+  requestId: RequestId | null;
+}
+
+export class SessionPool {
+  protected readonly getVoters: () => readonly Uid[];
+  protected readonly send: (to: Uid, message: ClientMessage) => void;
+  protected readonly replyHandlers = new Map<RequestId, ReplyHandler>();
+  readonly #pickServer: (mayMove: boolean) => Uid;
+  readonly #getCurrentInstance: () => number | null;
+  /**
+   * Idle sessions. The most recent one is reused first, because each session that writes takes an
+   * entry in the store's client table.
+   */
+  readonly #idleSessions: PooledSession[] = [];
+  readonly #sessions = new Set<PooledSession>();
+  #activeWrites = 0;
+  #hasGivenUp = false;
+  /** The writes that wait for a slot, oldest first. Each is told whether it has got one. */
+  readonly #queuedWrites = new Set<(hasSlot: boolean) => void>();
+
+  /**
+   * Creates an empty pool.
+   *
+   * - `getVoters` returns the current voters. It must return the same array object until they
+   *   change.
+   * - `pickServer` returns the server to ask first: this one, or the master if `mayMove` is true.
+   * - `getCurrentInstance` returns the number of an instance that the log has reached, or null if
+   *   none is known. A new request id must contain such a number. Without it, the session would
+   *   first have to ask a server for one.
+   * - `send` sends a message to this server or another one.
+   */
+  constructor(
+    getVoters: () => readonly Uid[],
+    pickServer: (mayMove: boolean) => Uid,
+    getCurrentInstance: () => number | null,
+    send: (to: Uid, message: ClientMessage) => void,
+  ) {
+    this.getVoters = getVoters;
+    this.#pickServer = pickServer;
+    this.#getCurrentInstance = getCurrentInstance;
+    this.send = send;
+  }
+
+  get requestsInFlight(): number {
+    return this.#sessions.size - this.#idleSessions.length;
+  }
+
+  /** Whether a session waits for the answer to this request. */
+  isInFlight(requestId: RequestId): boolean {
+    return this.replyHandlers.has(requestId);
+  }
+
+  /** Passes a reply to its session. Returns false if no session is waiting for it. */
+  receive(from: Uid, reply: Reply): boolean {
+    return this.replyHandlers.get(reply.requestId)?.(from, reply) ?? false;
+  }
+
+  /**
+   * Sends a request, and retries until the timeout or an abort. Tries other servers only if
+   * `mayMove`. If two sessions send one request, the answer goes to the one that sent last. The
+   * other one gets it with its next retry.
+   */
+  async sendRequest(
+    request: SessionRequest,
+    timeoutMs: number,
+    mayMove = true,
+    signal?: Signal,
+  ): Promise<PoolResult> {
+    if (!isWrite(request)) return this.#sendWithSession(request, timeoutMs, mayMove, signal);
+    const { requestId = null } = request;
+    const deadlineMs = performance.now() + timeoutMs;
+    const slot = this.#acquireWriteSlot(timeoutMs, signal);
+    const hasSlot = await slot;
+    const remainingMs = slot === true ? timeoutMs : deadlineMs - performance.now();
+    try {
+      if (!hasSlot || remainingMs <= 0 || signal?.aborted || this.#hasGivenUp) {
+        const why =
+          'the write timed out before it was sent: too many writes are pending on this server';
+        // A write that comes with an id may be a retry, whose first attempt can still take effect.
+        return { outcome: requestId === null ? 'not asked' : 'unknown', lastWord: why, requestId };
+      }
+      return await this.#sendWithSession(request, remainingMs, mayMove, signal);
+    } finally {
+      if (hasSlot) this.#releaseWriteSlot();
+    }
+  }
+
+  /** Stops all sessions. The promises of requests in flight never settle. */
+  stop(): void {
+    for (const { session } of this.#sessions) session.stop();
+  }
+
+  /** Ends all requests as if their time were up, and sends no more writes. */
+  giveUp(): void {
+    this.#hasGivenUp = true;
+    for (const finish of this.#queuedWrites) finish(false);
+    for (const { session } of this.#sessions) session.giveUp();
+  }
+
+  /**
+   * Limits concurrent writes. The client table is bounded, and could evict a client whose request
+   * is queued behind many others. So each voter gets an equal share of the table, and one more
+   * share is left for all other clients. Returns false if the write gives up before its turn.
+   */
+  #acquireWriteSlot(timeoutMs: number, signal?: Signal): boolean | Promise<boolean> {
+    const maxWrites = Math.max(
+      1,
+      Math.floor(MAX_CLIENT_TABLE_SIZE / (this.getVoters().length + 1)),
+    );
+    if (this.#activeWrites < maxWrites) {
+      this.#activeWrites += 1;
+      return true;
+    }
+    return new Promise((resolve) => {
+      const giveUp = () => finish(false);
+      const alarm = new Alarm(timeoutMs, giveUp);
+      const finish = (hasSlot: boolean) => {
+        alarm.cancel();
+        signal?.removeEventListener('abort', giveUp);
+        this.#queuedWrites.delete(finish);
+        resolve(hasSlot);
+      };
+      signal?.addEventListener('abort', giveUp);
+      this.#queuedWrites.add(finish);
+    });
+  }
+
+  /** Passes a slot on to the oldest queued write, or frees it. */
+  #releaseWriteSlot(): void {
+    const [next] = this.#queuedWrites;
+    if (next === undefined) this.#activeWrites -= 1;
+    else next(true);
+  }
+
+  #sendWithSession(
+    request: SessionRequest,
+    timeoutMs: number,
+    mayMove: boolean,
+    signal?: Signal,
+  ): Promise<PoolResult> {
+    const pooled = this.#takeSession(this.getVoters());
+    pooled.requestId = null;
+    return new Promise((resolve) => {
+      const server = this.#pickServer(mayMove);
+      const reached = this.#getCurrentInstance();
+      const options = { server, timeoutMs, mayMove, reached };
+      const giveUp = pooled.session.giveUp.bind(pooled.session);
+      signal?.addEventListener('abort', giveUp);
+      pooled.session.inquire(request, options, (outcome) => {
+        signal?.removeEventListener('abort', giveUp);
+        for (const id of pooled.pendingIds) this.replyHandlers.delete(id);
+        pooled.pendingIds.clear();
+        // The session's next request would replace this one in the client table.
+        const isReusable = !isWrite(request) || !mayBeRetried(outcome);
+        if (isReusable) this.#idleSessions.push(pooled);
+        else this.#sessions.delete(pooled);
+        resolve({ requestId: pooled.requestId, ...outcome });
+      });
+    });
+  }
+
+  /** Returns an idle session or a new one. Drops sessions created for an outdated voter list. */
+  #takeSession(uids: readonly Uid[]): PooledSession {
+    for (
+      let pooled = this.#idleSessions.pop();
+      pooled !== undefined;
+      pooled = this.#idleSessions.pop()
+    ) {
+      if (pooled.uids === uids) return pooled;
+      this.#sessions.delete(pooled);
+    }
+    return this.#createSession(uids);
+  }
+
+  #createSession(uids: readonly Uid[]): PooledSession {
+    const session = new ClientSession(newClientId(), uids, {
+      after: (delayMs, callback) => new Alarm(delayMs, callback),
+      send: (to, message) => {
+        if (message.type === 'propose') return; // has no request id; sessions never send it
+        pooled.pendingIds.add(message.requestId);
+        this.replyHandlers.set(message.requestId, (from, reply) => session.receive(from, reply));
+        if (message.type === 'request') pooled.requestId = message.requestId;
+        this.send(to, message);
+      },
+    });
+    const pooled: PooledSession = { session, uids, pendingIds: new Set(), requestId: null };
+    this.#sessions.add(pooled);
+    return pooled;
+  }
+}

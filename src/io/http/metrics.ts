@@ -1,0 +1,73 @@
+/** Formats a server's metrics in the Prometheus text format. */
+
+import { memoryUsage } from 'node:process';
+import type { StatusReply } from '../../store/messages/messages.ts';
+import type { HttpCounters, ServedReplica } from './context.ts';
+
+/** One line of a metric: its formatted labels, which may be empty, and its value. */
+type Sample = readonly [labels: string, value: number];
+
+const REJECTED_HELP =
+  'Malformed requests, responses with status 401, 403, 421 or 500, connections refused at the ' +
+  'limit, and listener errors.';
+
+/** Returns the body of `/metrics`. The metric names are stable, because dashboards use them. */
+export function formatMetrics(
+  { firstKept, watchableFrom }: ServedReplica,
+  status: StatusReply,
+  { answered, connections, watchers, rejected }: HttpCounters,
+  requestsInFlight: number,
+): string {
+  const { instanceNumber, master, leaseLeftMs, uptimeMs, hasLeases } = status;
+  const { reign, waiting, log } = status;
+  const { usedBytes = 0, allowedBytes = 0 } = log ?? {};
+  const isMaster = hasLeases && leaseLeftMs > 0 ? 1 : 0;
+  const gauges: readonly (readonly [name: string, help: string, value: number])[] = [
+    [
+      'paxos_open_instance',
+      'The first undecided instance; all before it are chosen.',
+      instanceNumber,
+    ],
+    ['paxos_first_kept_link', 'The oldest instance that is kept in the log.', firstKept],
+    [
+      'paxos_watchable_from',
+      'The first instance whose changes a client can still watch.',
+      watchableFrom,
+    ],
+    ['paxos_is_master', '1 if this server is master.', isMaster],
+    ['paxos_knows_master', '1 if this server knows of a master.', master === null ? 0 : 1],
+    [
+      'paxos_master_seconds',
+      'Seconds for which this server has known the same master.',
+      (reign?.forMs ?? 0) / 1_000,
+    ],
+    [
+      'paxos_master_since_instance',
+      'The instance in which the current master took over, or 0 if unknown.',
+      reign?.since ?? 0,
+    ],
+    ['paxos_waiting', 'Values and reads that wait for an instance.', waiting],
+    ['paxos_store_used_bytes', 'Estimated memory of the keys and values.', usedBytes],
+    ['paxos_store_allowed_bytes', 'The usage at which the store is full.', allowedBytes],
+    ['paxos_uptime_seconds', 'Seconds since this server started.', uptimeMs / 1_000],
+    ['paxos_http_connections', 'Open connections.', connections],
+    ['paxos_http_watchers', 'Open watch streams.', watchers],
+    ['paxos_http_asking', 'HTTP reads and writes in flight.', requestsInFlight],
+    ['process_resident_memory_bytes', 'Resident memory of the process.', memoryUsage.rss()],
+  ];
+  return [
+    ...gauges.map(([name, help, value]) => formatMetric(name, 'gauge', help, [['', value]])),
+    formatMetric('paxos_http_rejected_total', 'counter', REJECTED_HELP, [['', rejected]]),
+    formatMetric('paxos_http_requests_total', 'counter', 'Requests answered.', [...answered]),
+  ].join('');
+}
+
+function formatMetric(
+  name: string,
+  type: string,
+  help: string,
+  samples: readonly Sample[],
+): string {
+  const lines = samples.map(([labels, value]) => `${name}${labels} ${value}\n`);
+  return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${lines.join('')}`;
+}

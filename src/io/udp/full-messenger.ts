@@ -1,0 +1,177 @@
+/**
+ * The messenger of a `FullServer`. It follows the addresses in the chain when the members change,
+ * and tracks the peers' protocol versions, so that a store can refuse a command that some peer
+ * cannot execute.
+ */
+
+import type { Uid } from '../../composable-paxos.ts';
+import type { DatagramFields } from '../../datagrams.ts';
+import type { StorageMessage } from '../../layers/lost-disk/vouching.ts';
+import { isRoster } from '../../store/messages/messages.ts';
+import { ANY_UID } from '../../validation/shapes.ts';
+import {
+  type Address,
+  type Cluster,
+  canonicalHost,
+  formatAddress,
+  isLoopback,
+  splitAddress,
+} from '../cluster.ts';
+import type { Turns } from '../turns.ts';
+import type { PeerCheck } from './peer-check.ts';
+import { type MessengerOptions, type Receiver, UdpMessenger } from './udp-messenger.ts';
+
+type Members = Readonly<Record<Uid, { readonly address: string }>>;
+
+declare module './udp-messenger.ts' {
+  interface Receiver {
+    /** The membership in the chain, if the cluster supports reconfiguration. */
+    readonly members?: Members | null;
+  }
+}
+
+/** A server that has not answered for this long is assumed to be down. */
+const ANSWER_TIMEOUT_MS = 3_000;
+
+export class FullMessenger extends UdpMessenger {
+  readonly #uid: Uid;
+  /** The address of each server, as listed in the cluster file. */
+  readonly #configuredAddresses: Cluster;
+  readonly #listenAddresses: readonly Address[];
+  readonly #turns: Turns;
+  #receiver: Receiver | null = null;
+  /** The membership whose addresses were last passed to the transport. */
+  #appliedMembers: Members | null = null;
+  /** Addresses in the chain that are known to be stale, and are ignored. */
+  #staleAddresses: ReadonlyMap<Uid, string> = new Map();
+  /** The protocol version of each peer from which a datagram has arrived. */
+  readonly #peerVersions = new Map<Uid, number>();
+  /** When the peers of unknown version were first asked for, or null if they never were. */
+  #firstAskedAtMs: number | null = null;
+
+  protected constructor(
+    uid: Uid,
+    cluster: Cluster,
+    listenAddresses: readonly Address[],
+    turns: Turns,
+    options: MessengerOptions,
+  ) {
+    super(uid, cluster, listenAddresses, turns, options);
+    this.#uid = uid;
+    this.#configuredAddresses = cluster;
+    this.#listenAddresses = listenAddresses;
+    this.#turns = turns;
+  }
+
+  static override async open(
+    uid: Uid,
+    cluster: Cluster,
+    turns: Turns,
+    options: MessengerOptions,
+  ): Promise<FullMessenger> {
+    // biome-ignore lint/complexity/noThisInStatic: the base method needs the subclass
+    return (await super.open(uid, cluster, turns, options)) as FullMessenger;
+  }
+
+  override deliverTo(receiver: Receiver, check: PeerCheck | null = null): void {
+    this.#receiver = receiver;
+    super.deliverTo(receiver, check);
+  }
+
+  /** Returns the members whose protocol version is known to be below `minVersion`. */
+  olderThan(minVersion: number): readonly Uid[] {
+    const members = this.#members;
+    const older = [...this.#peerVersions].filter(([, version]) => version < minVersion);
+    return older.map(([uid]) => uid).filter((uid) => members === null || uid in members);
+  }
+
+  /**
+   * Returns the peers whose protocol version is unknown because they have sent nothing yet. The
+   * caller must send them a message that they answer. From `ANSWER_TIMEOUT_MS` after the first
+   * call that found such peers, returns an empty list.
+   */
+  unheard(): readonly Uid[] {
+    const members = this.#members;
+    const serverUids =
+      members === null ? [...this.#configuredAddresses.keys()] : Object.keys(members);
+    const silentPeers = serverUids.filter(
+      (uid) => uid !== this.#uid && !this.#peerVersions.has(uid),
+    );
+    if (silentPeers.length === 0) return [];
+    this.#firstAskedAtMs ??= performance.now();
+    if (performance.now() > this.#firstAskedAtMs + ANSWER_TIMEOUT_MS) return [];
+    return silentPeers;
+  }
+
+  protected override recordProtocolVersion(peer: Uid, version: number): void {
+    this.#peerVersions.set(peer, version);
+  }
+
+  /** Adds the members to a report, because a waiting peer may have missed a change. */
+  override sendStorageMessage(to: Uid, message: StorageMessage): void {
+    const members = message.voters && this.#members;
+    super.sendStorageMessage(to, { ...message, ...(members && { members }) });
+  }
+
+  /** Takes from a report the address of each voter that this server must ask, but does not know. */
+  protected override afterStorageMessage({ members }: DatagramFields): void {
+    if (!isRoster(members, ANY_UID)) return;
+    const isNeeded = (uid: Uid) => this.waitsFor().includes(uid) && !this.#members?.[uid];
+    this.#setAddressesOf(Object.entries(members).filter(([uid]) => isNeeded(uid)));
+  }
+
+  protected override beforeDatagram(): void {
+    this.applyMembership();
+  }
+
+  /** Applies the addresses in the chain. They override the cluster file, unless they are stale. */
+  protected applyMembership(): void {
+    const members = this.#members;
+    if (members === null || members === this.#appliedMembers) return;
+    if (this.#appliedMembers === null) this.#staleAddresses = this.#findStaleAddresses(members);
+    this.#appliedMembers = members;
+    const entries = Object.entries(members);
+    this.#setAddressesOf(
+      entries.filter(([uid, { address }]) => this.#staleAddresses.get(uid) !== address),
+    );
+  }
+
+  #setAddressesOf(members: readonly (readonly [Uid, Members[Uid]])[]): void {
+    const addresses = members.map(([uid, { address }]) => {
+      const { host, port } = splitAddress(address);
+      return [uid, { host: canonicalHost(host), port }] as const;
+    });
+    this.setAddresses(new Map(addresses));
+  }
+
+  /**
+   * Returns the addresses in the chain that should be ignored. If this server's own address differs
+   * from the chain's, the server was moved and its cluster file was updated. The file is then
+   * trusted for the other servers too, because the chain cannot be corrected until the servers can
+   * reach each other.
+   */
+  #findStaleAddresses(members: Members): ReadonlyMap<Uid, string> {
+    const uid = this.#uid;
+    const chainAddress = members[uid]?.address;
+    const fileAddress = this.#configuredAddresses.get(uid);
+    const isUnchanged = [fileAddress, ...this.#listenAddresses].some(
+      (candidate) => candidate && formatAddress(candidate) === chainAddress,
+    );
+    if (chainAddress === undefined || fileAddress === undefined || isUnchanged) return new Map();
+    const address = formatAddress(fileAddress);
+    // Registering a loopback address would cut this server off from peers on other machines.
+    const isDoubtful = isLoopback(fileAddress) && !isLoopback(splitAddress(chainAddress));
+    const advice = isDoubtful ? 'is --cluster missing? If not:' : 'moved: register with';
+    const why = `${advice} --add ${uid}=${address} (the membership has ${chainAddress})`;
+    this.#turns.trace({ event: 'address', peer: uid, address, why });
+    const configuredMembers = Object.entries(members).filter(([name]) =>
+      this.#configuredAddresses.has(name),
+    );
+    return new Map(configuredMembers.map(([name, member]) => [name, member.address]));
+  }
+
+  /** The membership in the chain, or null if the cluster has no reconfiguration. */
+  get #members(): Members | null {
+    return this.#receiver?.members ?? null;
+  }
+}

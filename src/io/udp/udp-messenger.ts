@@ -1,0 +1,503 @@
+/**
+ * The messenger of a real server. It encodes, validates and traces messages, and passes the
+ * datagrams to the transport (`udp-transport.ts`).
+ *
+ * A peer is identified by the datagram's seal, or by its source address if the cluster has no key.
+ * Any other sender is a client, and may only send client messages. A datagram between servers names
+ * the sender's cluster, and is rejected if that cluster is a different one.
+ */
+
+import type { KeyObject } from 'node:crypto';
+import { isLease, type Link } from '../../chain.ts';
+import type { Uid } from '../../composable-paxos.ts';
+import {
+  type DatagramFields,
+  decodeFields,
+  encodeDatagram,
+  isClientMessage,
+  isPeerMessage,
+  MAX_DATAGRAM_BYTES,
+  PROTOCOL_VERSION,
+  parseDatagram,
+  UNKNOWN_TYPE,
+  validateClusterName,
+} from '../../datagrams.ts';
+import type { ClientAddress, Messenger } from '../../environment.ts';
+import { encodedBytes, isClusterName } from '../../fields.ts';
+import { provisionalRefusal, refusalWhileWaiting } from '../../layers/clients/messages.ts';
+import type { LinkCheck } from '../../layers/link-check.ts';
+import {
+  encodeStorageMessage,
+  isStorageMessage,
+} from '../../layers/lost-disk/storage-id-claims.ts';
+import type { StorageMessage } from '../../layers/lost-disk/vouching.ts';
+import type { ClientMessage, PeerMessage, Reply } from '../../messages.ts';
+import type { KnownServers } from '../../validation/shapes.ts';
+import { EXTENSION_REQUEST_REFUSALS } from '../cli/extensions.ts';
+import { describeError, errorCodeOf, Failure, UsageError } from '../cli/failure.ts';
+import {
+  type Address,
+  addressOf,
+  type Cluster,
+  canonicalHost,
+  formatAddress,
+  isLoopback,
+} from '../cluster.ts';
+import type { Turns } from '../turns.ts';
+import { waitAtMost } from '../wait-at-most.ts';
+import { type Lookup, type LookupReport, systemLookup } from './address-book.ts';
+import { createEnvelope, isSealed, WRONG_KEY_REASON } from './encrypted-envelope.ts';
+import type { PeerCheck } from './peer-check.ts';
+import { RejectionStreaks } from './rejection-streaks.ts';
+import { familyOf, type OnSendError } from './udp-socket.ts';
+import { type Arrival, type TransportListener, UdpTransport } from './udp-transport.ts';
+
+/** The replica to which messages are delivered. */
+export interface Receiver {
+  /** The name of the replica's cluster. It never changes. */
+  readonly cluster: string;
+  /** The servers that a message may name. The default is those in the cluster file. */
+  readonly knownServers?: KnownServers;
+  receive(from: Uid, message: PeerMessage): void;
+  receiveFromClient(client: ClientAddress, message: ClientMessage): void;
+}
+
+type ParsedArrival = Arrival & { readonly fields: DatagramFields };
+
+/** Sends and receives the messages of one server over UDP. */
+export class UdpMessenger implements Messenger {
+  protected readonly transport: UdpTransport;
+  readonly #uid: Uid;
+  /** The address of each server, as listed in the cluster file. */
+  readonly #configuredAddresses: Cluster;
+  readonly #turns: Turns;
+  readonly #faults: NetworkFaults;
+  readonly #isLoopbackOnly: boolean;
+  readonly #rejectionStreaks = new RejectionStreaks();
+  /** How many datagrams have been read from the socket, valid or not. */
+  datagramCount = 0;
+  #receiver: Receiver | null = null;
+  #peerCheck: PeerCheck | null = null;
+  /** The latest message of each type that the replica has sent while the server waits. */
+  readonly #held = new Map<string, () => void>();
+  /** The cluster's name, cached because `receiver.cluster` rebuilds it on every call. */
+  #clusterName: string | null = null;
+  #seq = 0;
+  #isClosed = false;
+
+  protected get listener(): TransportListener {
+    return {
+      receive: (bytes, source) => this.#turns.run(() => this.#receive(bytes, source)),
+      failed: (why) => this.#turns.run(() => this.#reject('the network', why)),
+    };
+  }
+
+  /** Passes a datagram on to `#decodeAndDeliver`, if it is authentic, complete and JSON. */
+  #receive(bytes: Uint8Array, source: Address): void {
+    this.datagramCount += 1;
+    if (this.#receiver === null) return;
+    this.beforeDatagram();
+    // A forged datagram can have source port 0, to which the system refuses to send a reply.
+    if (source.port === 0) {
+      return this.#reject(formatAddress(source), 'cannot reply to source port 0');
+    }
+    const arrival = this.transport.open(bytes, source);
+    if (arrival === null) return; // a handshake, or an incomplete message
+    if ('rejected' in arrival) {
+      const { source, rejected } = arrival;
+      const isPeer = this.transport.addressBook.has(source);
+      if (isPeer && rejected === WRONG_KEY_REASON) this.onOtherKey(source);
+      return this.#reject(source, rejected);
+    }
+    const { peer, body } = arrival;
+    const parsed = parseDatagram(body);
+    if ('rejected' in parsed) {
+      if (peer !== null && isSealed(body)) this.onOtherKey(peer);
+      return this.#reject(arrival.source, isSealed(body) ? NO_KEY_REASON : parsed.rejected);
+    }
+    const { fields } = parsed;
+    if (isStorageMessage(fields)) return this.#receiveStorageMessage({ ...arrival, fields });
+    this.#decodeAndDeliver(this.#receiver, { ...arrival, fields });
+  }
+
+  /** Validates a message, and calls the replica: `receiveFromClient`, or `receive` for a peer. */
+  #decodeAndDeliver(receiver: Receiver, arrival: ParsedArrival): void {
+    const { body, fields, peer, client, source } = arrival;
+    const knownServers = receiver.knownServers ?? [...this.#configuredAddresses.keys()];
+    const decoded = decodeFields(fields, knownServers, this.#clusterName);
+    if ('rejected' in decoded) {
+      const { rejected, asked } = decoded;
+      if (rejected.startsWith(UNKNOWN_TYPE) && this.#rejectIfMisconfigured(arrival, asked)) return;
+      if (decoded.isOtherCluster) this.onOtherCluster(source);
+      if (peer === null && asked !== undefined) this.#refuseAsRetryable(client, asked, rejected);
+      return this.#reject(source, rejected);
+    }
+
+    const { seq, message } = decoded;
+    if (peer === null) {
+      if (isClientMessage(message)) {
+        this.#turns.trace({ event: 'receive', from: null, seq, message });
+        const refusal = refusalWhileWaiting(message, this.waitsFor());
+        if (refusal !== null) return this.reply(client, refusal);
+        return receiver.receiveFromClient(client, message);
+      }
+      this.transport.addressBook.refreshAll(); // a peer may have moved
+      return this.#reject(client, formatNotFromServer(message.type), true);
+    }
+    if (!isPeerMessage(message)) {
+      return this.#reject(peer, `${message.type} is not a message between servers`);
+    }
+    this.recordProtocolVersion(peer, Number(fields['protocolVersion'] ?? 1));
+    if (this.#isWaiting) this.#peerCheck?.noteWhileWaiting(peer, fields, body);
+    if (this.#isWaiting) return;
+    const storageIdError = this.#peerCheck?.admit(peer, fields) ?? null;
+    if (storageIdError !== null) {
+      this.transport.addressBook.refreshAll(); // another server may have this address now
+      return this.#reject(peer, storageIdError);
+    }
+    this.#rejectionStreaks.end(peer);
+    this.#turns.trace({ event: 'receive', from: peer, seq, message });
+    this.linkCheck?.noteReceived(message);
+    receiver.receive(peer, message);
+  }
+
+  send(to: readonly Uid[], message: PeerMessage): void {
+    if (this.#isClosed) return;
+    this.linkCheck?.checkMessage(message);
+    this.beforeDatagram();
+    if (this.#isWaiting) return void this.#held.set(message.type, () => this.send(to, message));
+    this.#seq += 1;
+    const seq = this.#seq;
+    this.#turns.trace({ event: 'send', to, seq, message });
+    const extraFields = { protocolVersion: PROTOCOL_VERSION, storageIds: this.#peerCheck?.claim() };
+    const bytes = encodeDatagram(seq, message, this.#clusterName, extraFields);
+    const dropped = to.filter(() => Math.random() < this.#faults.drop);
+    if (dropped.length > 0) {
+      this.#turns.trace({ event: 'lost', to: dropped, seq, why: 'dropped on purpose' });
+    }
+    for (const peer of to) {
+      if (!dropped.includes(peer)) this.#sendCopies(peer, bytes, seq);
+    }
+  }
+
+  #sendCopies(peer: Uid, bytes: Uint8Array, seq: number): void {
+    const { duplicate, minDelayMs, maxDelayMs } = this.#faults;
+    for (let copies = Math.random() < duplicate ? 2 : 1; copies > 0; copies -= 1) {
+      const delayMs = minDelayMs + Math.random() * (maxDelayMs - minDelayMs);
+      if (maxDelayMs === 0) this.#sendNow(peer, bytes, seq);
+      else setTimeout(() => this.#sendNow(peer, bytes, seq), delayMs).unref();
+    }
+  }
+
+  #sendNow(peer: Uid, bytes: Uint8Array, seq: number): void {
+    if (this.#isClosed) return;
+    this.transport.send(peer, bytes, this.#sendErrorHandler([peer], seq));
+  }
+
+  reply(to: ClientAddress, message: Reply): void {
+    if (this.#isClosed) return;
+    this.#seq += 1;
+    const seq = this.#seq;
+    this.#turns.trace({ event: 'reply', to, seq, message });
+    const onError = this.#sendErrorHandler([], seq, 'an answer to a client: ');
+    this.transport.answer(to, encodeDatagram(seq, message), onError);
+  }
+
+  // A first reading may stop here.
+
+  /** Stops the server if a layer makes an invalid link. */
+  linkCheck: LinkCheck | null = null;
+  /** Called when a message comes from a server with other flags or another list of servers. */
+  onOtherCluster: (source: string) => void = () => {};
+  /** Called when a datagram from a peer's address has another key, or only one side has a key. */
+  onOtherKey: (peer: Uid) => void = () => {};
+  /** Called with each rejection, once all messages of a server have been rejected for a while. */
+  onRejectionStreak: (source: string, why: string) => void = () => {};
+  /** Called when the lookup of a peer's host fails. It is retried. */
+  onLookupFailed: (why: string) => void = () => {};
+  /**
+   * Called when this server listens on a loopback address, and a peer is on another machine.
+   * `wildcard` is the address with which it would listen on every network.
+   */
+  onPeerBeyondLoopback: (why: string, wildcard: string) => void = () => {};
+
+  protected constructor(
+    uid: Uid,
+    cluster: Cluster,
+    listenAddresses: readonly Address[],
+    turns: Turns,
+    options: MessengerOptions,
+  ) {
+    this.#uid = uid;
+    this.#configuredAddresses = cluster;
+    this.#turns = turns;
+    this.#faults = options.faults;
+    this.#isLoopbackOnly = options.isLoopbackOnly ?? false;
+    // A server does not send to itself over the network.
+    const peers = new Map([...cluster].filter(([peer]) => peer !== uid));
+    this.transport = new UdpTransport(peers, {
+      ...this.listener,
+      own: listenAddresses,
+      checksSenders: true,
+      lookup: options.lookup ?? systemLookup,
+      envelope: createEnvelope(options.protection?.key ?? null, uid),
+      isLoopbackOnly: this.#isLoopbackOnly,
+      after: turns.after.bind(turns),
+      tell: (report) => turns.run(() => this.#traceLookup(report)),
+      onNewAddress: () => {
+        if (this.#receiver !== null) turns.run(() => this.#checkListenAddress());
+      },
+    });
+  }
+
+  /**
+   * Binds the port of server `uid`. Peers whose names do not resolve yet are retried in the
+   * background. Throws a `Failure` with advice if binding fails, and a `UsageError` if other
+   * machines could reach the server although it neither has a key nor trusts the network.
+   */
+  static async open(
+    uid: Uid,
+    cluster: Cluster,
+    turns: Turns,
+    options: MessengerOptions,
+  ): Promise<UdpMessenger> {
+    const { protection = NO_PROTECTION, lookup = systemLookup } = options;
+    const listenAddresses = await resolveOwnAddresses(
+      uid,
+      options.listen ?? addressOf(cluster, uid),
+      lookup,
+    );
+    for (const address of listenAddresses) checkProtection(address, protection);
+    const messenger = new this(uid, cluster, listenAddresses, turns, options);
+    const { transport } = messenger;
+    let mayNeedListen = false;
+    await transport.openSockets((error, family) => {
+      if (options.listen || family !== familyOf(listenAddresses[0].host)) return;
+      mayNeedListen = errorCodeOf(error) === 'EADDRNOTAVAIL';
+    });
+    const bindError = transport.whyUnreachable(listenAddresses[0]);
+    if (bindError !== null) {
+      messenger.close();
+      throw new Failure(bindError, mayNeedListen ? { settingProblem: 'address not local' } : {});
+    }
+    // Slower lookups finish in the background while the server runs.
+    await waitAtMost(STARTUP_LOOKUP_TIMEOUT_MS, transport.addressBook.open());
+    await transport.openSockets();
+    return messenger;
+  }
+
+  /**
+   * Starts delivering messages to `receiver`, one per turn, after `check` has admitted them. The
+   * caller must start the receiver before its synchronous code ends.
+   */
+  deliverTo(receiver: Receiver, check: PeerCheck | null = null): void {
+    this.#receiver = receiver;
+    this.#peerCheck = check;
+    this.#clusterName = receiver.cluster;
+    this.#held.clear();
+    this.#checkListenAddress();
+  }
+
+  waitsFor(): readonly Uid[] {
+    return this.#peerCheck?.waitsFor ?? [];
+  }
+
+  get #isWaiting(): boolean {
+    return this.#peerCheck?.isWaiting === true;
+  }
+
+  /** Sends what was held during the wait, so that the replica need not wait for its timers. */
+  sendHeldMessages(): void {
+    for (const send of this.#held.values()) send();
+    this.#held.clear();
+  }
+
+  /** Sends a query or a report, without a trace event. */
+  sendStorageMessage(to: Uid, message: StorageMessage): void {
+    if (this.#isClosed) return;
+    this.beforeDatagram();
+    this.transport.send(to, encodeStorageMessage(message, this.#clusterName ?? ''));
+  }
+
+  #receiveStorageMessage({ fields, peer, source }: ParsedArrival): void {
+    const mismatch = validateClusterName(fields['cluster'], this.#clusterName ?? '');
+    if (mismatch !== null) this.onOtherCluster(source);
+    if (peer === null) this.transport.addressBook.refreshAll(); // a peer may have moved
+    const why =
+      mismatch ??
+      (peer === null
+        ? formatNotFromServer(String(fields['type']))
+        : this.#peerCheck?.receiveStorageMessage(peer, fields));
+    if (why) this.#reject(source, why, true);
+    else this.afterStorageMessage(fields);
+  }
+
+  /** Called with a valid query or report, once it has been handled. */
+  protected afterStorageMessage(_fields: DatagramFields): void {}
+
+  /** Stops sending and receiving. Datagrams that `--delay` still holds back are dropped. */
+  close(): void {
+    if (!this.#isClosed) this.transport.close();
+    this.#isClosed = true;
+  }
+
+  /** Returns whether an accept message with this link is short enough to send. */
+  canCarry(link: Link): boolean {
+    if (this.#isLoopbackOnly) return true;
+    const { maxDatagramBytes } = this.transport;
+    return maxDatagramBytes >= MAX_DATAGRAM_BYTES || isShortEnough(link, maxDatagramBytes);
+  }
+
+  /** Adds or updates the addresses of these servers. */
+  setAddresses(cluster: Cluster): void {
+    for (const [uid, address] of cluster) {
+      if (uid !== this.#uid) this.transport.addressBook.setAddress(uid, address);
+    }
+    void this.transport.openSockets();
+    this.#checkListenAddress();
+  }
+
+  /** Debian and Ubuntu resolve a machine's own name to 127.0.1.1, a loopback address. */
+  #checkListenAddress(): void {
+    if (this.#isLoopbackOnly) return;
+    const found = this.transport.findPeerBeyondLoopback();
+    if (found === null) return;
+    const [own, remote] = [found.own, found.remote].map(formatAddress);
+    this.onPeerBeyondLoopback(
+      `${this.#uid} cannot reach ${remote}, because it listens on the loopback address ${own}`,
+      formatAddress({ ...found.own, host: familyOf(found.own.host) === 6 ? '::' : '0.0.0.0' }),
+    );
+  }
+
+  /** Called before a datagram is sent or read. A subclass may update the addresses here. */
+  protected beforeDatagram(): void {}
+
+  /** Called with the protocol version in each valid message of a peer. */
+  protected recordProtocolVersion(_peer: Uid, _version: number): void {}
+
+  /** Traces the result of a DNS lookup. Does nothing until the server has started. */
+  #traceLookup({ peer, address, why, againMs }: LookupReport): void {
+    if (this.#receiver === null) return;
+    const retryNote = againMs === null ? '' : `; it is looked up again in ${againMs / 1_000} s`;
+    this.#turns.trace({ event: 'address', peer, address, why: `${why}${retryNote}` });
+    if (address === null) this.onLookupFailed(why);
+  }
+
+  #sendErrorHandler(to: readonly Uid[], seq: number, prefix = ''): OnSendError {
+    return (why) =>
+      this.#turns.run(() => {
+        this.#turns.traceThrottled({ event: 'lost', to, seq, why: `${prefix}${why}` });
+      });
+  }
+
+  /**
+   * Handles a message of an unknown type. If it is a request that needs a flag that this server
+   * lacks, such as `--store`, or if it names a different cluster, rejects it with that explanation
+   * and returns true. Otherwise returns false.
+   */
+  #rejectIfMisconfigured(arrival: ParsedArrival, requestId?: string): boolean {
+    const { fields, peer, client, source } = arrival;
+    const { type, cluster } = fields;
+    const refusal = EXTENSION_REQUEST_REFUSALS.get(String(type));
+    if (refusal !== undefined && peer === null && requestId !== undefined) {
+      this.reply(client, { type: 'refused', requestId, ...provisionalRefusal(refusal) });
+      this.#reject(source, refusal);
+      return true;
+    }
+    if (this.#clusterName === null || !isClusterName(cluster)) return false;
+    const mismatch = validateClusterName(cluster, this.#clusterName);
+    if (mismatch === null) return false;
+    this.onOtherCluster(source);
+    this.#reject(source, mismatch);
+    return true;
+  }
+
+  /** Refuses a request as retryable: another server may run a version that understands it. */
+  #refuseAsRetryable(client: ClientAddress, requestId: string, rejected: string): void {
+    const why = `${NOT_UNDERSTOOD}: ${rejected}`;
+    this.reply(client, { type: 'refused', requestId, why, master: null, isFinal: false });
+  }
+
+  #reject(from: string, why: string, isFromServer = this.transport.addressBook.has(from)): void {
+    if (this.#receiver === null) return; // a server's trace must begin with its start event
+    this.#turns.traceThrottled({ event: 'reject', from, why });
+    if (isFromServer && this.#rejectionStreaks.add(from, performance.now())) {
+      this.onRejectionStreak(from, why);
+    }
+  }
+}
+
+/** Fault injection for the datagrams that are sent to peers. */
+export interface NetworkFaults {
+  /** The probabilities, from 0 to 1, that a datagram is dropped and that it is sent twice. */
+  readonly drop: number;
+  readonly duplicate: number;
+  /** Each copy is delayed by a random time in this range, in milliseconds. */
+  readonly minDelayMs: number;
+  readonly maxDelayMs: number;
+}
+
+/** The settings that keep unauthorised senders out. */
+export interface Protection {
+  /** The key that servers and clients share, or null if there is none. */
+  readonly key: KeyObject | null;
+  /** Whether the server may listen on a non-loopback address without a key. */
+  readonly trustsNetwork: boolean;
+}
+
+const NO_PROTECTION: Protection = { key: null, trustsNetwork: false };
+
+export interface MessengerOptions {
+  readonly faults: NetworkFaults;
+  readonly protection?: Protection;
+  /** The address to bind; null for the server's address in the cluster file. */
+  readonly listen?: Address | null;
+  readonly lookup?: Lookup;
+  /** Whether all servers are on this machine, so that long messages need not be fragmented. */
+  readonly isLoopbackOnly?: boolean;
+}
+
+const NO_KEY_REASON = 'it is sealed with a key (--key-file or PAXOS_KEY), and we have none';
+const NOT_UNDERSTOOD = 'this server does not understand the request';
+/** An upper bound for the other fields of an accept message plus its envelope. */
+const ACCEPT_OVERHEAD_BYTES = 512;
+const STARTUP_LOOKUP_TIMEOUT_MS = 1_000;
+
+/** Whether an authenticated accept message with this link fits into `maxBytes`. */
+export function isShortEnough(link: Link, maxBytes: number): boolean {
+  const fits = (field: unknown) => encodedBytes(field) <= maxBytes - ACCEPT_OVERHEAD_BYTES;
+  return isLease(link) || Object.values(link).every(fits);
+}
+
+function formatNotFromServer(type: string): string {
+  return `only a server may send ${type}: send it from the address of a server of the cluster`;
+}
+
+function checkProtection(address: Address, { key, trustsNetwork }: Protection): void {
+  if (key !== null || trustsNetwork || isLoopback(address)) return;
+  const where = formatAddress(address);
+  const risk = `any program that reaches ${where} could change the value that the cluster stores`;
+  throw new UsageError(risk, { settingProblem: 'no key' });
+}
+
+/** Resolves a server's listen address to at most one IP address of each family. */
+async function resolveOwnAddresses(
+  uid: Uid,
+  address: Address,
+  lookup: Lookup,
+): Promise<[Address, ...Address[]]> {
+  const { host } = address;
+  try {
+    const hosts = (await lookup(host)).map(canonicalHost);
+    const families = hosts.map(familyOf);
+    const onePerFamily = hosts.filter(
+      (candidate, index) => families.indexOf(familyOf(candidate)) === index,
+    );
+    const [first, ...others] = onePerFamily.map((candidate) => ({ ...address, host: candidate }));
+    if (first === undefined) throw new Error('it has no address');
+    return [first, ...others];
+  } catch (error) {
+    const why = `the host ${host} of server ${uid} cannot be resolved: ${describeError(error)}`;
+    throw new Failure(why, { cause: error, settingProblem: 'own host unresolved' });
+  }
+}

@@ -1,0 +1,274 @@
+/**
+ * The UDP transport of servers and clients. It resolves the servers' addresses,
+ * keeps one socket for each IP family in use, seals datagrams with an `Envelope`, fragments
+ * long messages, and identifies the sender of each received datagram.
+ *
+ * Code that runs for each message between servers avoids `const name = () => …`. Under `tsx`, that
+ * makes a slow call to set the function's name.
+ */
+import type { Socket } from 'node:dgram';
+import { networkInterfaces } from 'node:os';
+import type { Uid } from '../../composable-paxos.ts';
+import type { ClientAddress } from '../../environment.ts';
+import { describeError, errorCodeOf } from '../cli/failure.ts';
+import { type Address, type Cluster, formatAddress, isLoopback, splitAddress } from '../cluster.ts';
+import { AddressBook, type AddressBookOptions } from './address-book.ts';
+import { type Envelope, isClientName } from './envelope.ts';
+import { Fragmenter, isFragmentationDatagram } from './fragmentation.ts';
+import {
+  describeBindError,
+  type Family,
+  familyOf,
+  type OnSendError,
+  openSocket,
+} from './udp-socket.ts';
+
+/** A received datagram and its sender. */
+export interface Arrival {
+  readonly body: Uint8Array;
+  /** The server that sent it, or null if the sender is a client. */
+  readonly peer: Uid | null;
+  /** The address for replies, whether the sender is a client or a server. */
+  readonly client: ClientAddress;
+  /** The sender's name in error reports: a uid or an address. */
+  readonly source: string;
+}
+
+/** A transport listener: the callbacks for received datagrams and socket errors. */
+export interface TransportListener {
+  receive(bytes: Uint8Array, source: Address): void;
+  /** Called on a socket error, for example when an earlier datagram went to a closed port. */
+  failed(why: string): void;
+}
+
+/** The transport's settings. */
+export interface TransportOptions extends Omit<AddressBookOptions, 'now'>, TransportListener {
+  readonly envelope: Envelope;
+  /** A server's own listen addresses, at most one per IP family. Clients use an ephemeral port. */
+  readonly own?: readonly Address[];
+  /**
+   * Whether all servers are on this machine, where no network drops long datagrams. A message is
+   * then fragmented only if the operating system refuses to send it whole.
+   */
+  readonly isLoopbackOnly?: boolean;
+}
+
+/** The maximum number of clients for which fragmentation state is kept. The oldest is evicted. */
+const MAX_FRAGMENTING_CLIENTS = 32;
+
+export class UdpTransport {
+  /** The servers' resolved addresses. */
+  readonly addressBook: AddressBook;
+  readonly #options: TransportOptions;
+  /** The socket for each family, or why there is none. */
+  readonly #sockets = new Map<Family, Socket | string>();
+  /** The smallest send buffer of the sockets. Some systems refuse to send a longer datagram. */
+  maxDatagramBytes = Number.POSITIVE_INFINITY;
+  readonly #peerFragmenter = new Fragmenter(() => performance.now());
+  readonly #clientFragmenter = new Fragmenter(() => performance.now(), MAX_FRAGMENTING_CLIENTS);
+  #isClosed = false;
+
+  constructor(servers: Cluster, options: TransportOptions) {
+    this.#options = options;
+    const now = () => performance.now();
+    const onNewAddress = () => {
+      void this.openSockets(); // it may be of another IP family
+      options.onNewAddress?.();
+    };
+    this.addressBook = new AddressBook(servers, { ...options, now, onNewAddress });
+  }
+
+  /** Opens a socket for each IP family that a listen address or a known server uses. */
+  async openSockets(onBindError?: (error: unknown, family: Family) => void): Promise<void> {
+    const { failed } = this.#options;
+    const listenAddresses = this.#options.own ?? [];
+    const hosts = [...listenAddresses, ...this.addressBook.allAddresses].map(({ host }) => host);
+    for (const family of new Set(hosts.map(familyOf))) {
+      if (this.#sockets.has(family)) continue;
+      this.#sockets.set(family, 'the socket is still being opened');
+      const address = this.#ownAddressIn(family);
+      try {
+        this.#sockets.set(family, this.#attachListeners(await openSocket(address)));
+      } catch (error) {
+        const why = describeBindError(error, address);
+        this.#sockets.set(family, why);
+        onBindError?.(error, family);
+        failed(why);
+      }
+    }
+  }
+
+  /** Returns why there is no socket for this address's IP family, or null if there is one. */
+  whyUnreachable({ host }: Address): string | null {
+    const socket =
+      this.#sockets.get(familyOf(host)) ??
+      `no IPv${familyOf(host)} socket is open to reach ${host}`;
+    return typeof socket === 'string' ? socket : null;
+  }
+
+  /** Finds a server on another machine, for whose IP family this server listens on loopback. */
+  findPeerBeyondLoopback(): { own: Address; remote: Address } | null {
+    for (const remote of this.addressBook.allAddresses) {
+      const own = this.#ownAddressIn(familyOf(remote.host));
+      if (isLoopback(own) && !isOnThisMachine(remote)) return { own, remote };
+    }
+    return null;
+  }
+
+  #ownAddressIn(family: Family): Address {
+    const { own = [] } = this.#options;
+    return own.find(({ host }) => familyOf(host) === family) ?? bindAddressFor(own[0], family);
+  }
+
+  /** Returns a server's address, preferably in our own IP family, or null if it is unreachable. */
+  addressOf(uid: Uid): Address | null {
+    const reachable = this.addressBook
+      .addressesOf(uid)
+      .filter((candidate) => this.whyUnreachable(candidate) === null);
+    const [ownAddress] = this.#options.own ?? [];
+    const inOwnFamily = reachable.find(
+      ({ host }) => familyOf(host) === familyOf(ownAddress?.host ?? host),
+    );
+    return inOwnFamily ?? reachable[0] ?? null;
+  }
+
+  /** Sends a message to a server. It is handed to the operating system before this returns. */
+  send(to: Uid, body: Uint8Array, onError: OnSendError = () => {}): void {
+    const sendDatagram = this.#sealAndSend.bind(this, to);
+    if (this.#options.isLoopbackOnly)
+      this.#peerFragmenter.sendWholeIfPossible(body, sendDatagram, onError);
+    else this.#peerFragmenter.send(to, body, sendDatagram, onError);
+  }
+
+  /**
+   * Seals one datagram and sends it. If the cluster has a key, sealing encrypts it, and adds a
+   * counter and a tag. It happens right before sending, because replay protection accepts each
+   * counter only once, and only while it is recent.
+   */
+  #sealAndSend(to: Uid, body: Uint8Array, onError: OnSendError = () => {}): void {
+    const address = this.addressOf(to);
+    if (address !== null)
+      return this.#sendTo(address, this.#options.envelope.seal(to, body), onError);
+    const [unreachable] = this.addressBook.addressesOf(to);
+    const why =
+      unreachable === undefined
+        ? `the host of server ${to} is not resolved`
+        : this.whyUnreachable(unreachable);
+    failLater(onError, why ?? '');
+  }
+
+  /** Sends a reply to the sender of an `Arrival`, at its `client` address. */
+  answer(client: ClientAddress, body: Uint8Array, onError: OnSendError = () => {}): void {
+    // A client is `host:port`, followed by `/name` if it is authenticated.
+    const [address = '', name = ''] = client.split('/');
+    const sendDatagram = (datagram: Uint8Array, onDatagramError: OnSendError = () => {}) =>
+      this.#sendTo(
+        splitAddress(address),
+        this.#options.envelope.seal(name, datagram),
+        onDatagramError,
+      );
+    const mayFragment = !this.#options.isLoopbackOnly && this.#clientFragmenter.hasPeer(client);
+    if (mayFragment) this.#clientFragmenter.send(client, body, sendDatagram, onError);
+    else sendDatagram(body, onError);
+  }
+
+  /**
+   * Unseals a received datagram: authenticates it and identifies its sender, or returns why it is
+   * rejected. Returns null if there is nothing to deliver, as for a handshake or an incomplete
+   * message.
+   */
+  open(bytes: Uint8Array, from: Address): Arrival | { source: string; rejected: string } | null {
+    const { addressBook } = this;
+    const address = formatAddress(from);
+    const serverAtAddress = addressBook.ownerOf(address);
+    const source = serverAtAddress ?? address;
+    const unsealed = this.#options.envelope.open(
+      bytes,
+      (sender) => addressBook.has(sender) || (serverAtAddress === null && isClientName(sender)),
+    );
+    if ('rejected' in unsealed) return { source, ...unsealed };
+    if ('answers' in unsealed) {
+      // This is a handshake. Send errors are ignored: the next datagram triggers the handshake
+      // again.
+      for (const answer of unsealed.answers) this.#sendTo(from, answer, () => {});
+      return null;
+    }
+    const { body } = unsealed;
+    const client = unsealed.from === null ? address : `${address}/${unsealed.from}`;
+    const peer = addressBook.has(unsealed.from ?? '') ? unsealed.from : serverAtAddress;
+    if (peer !== null) addressBook.recordMessageFrom(peer, from);
+    return this.#reassemble({ body, peer, client, source });
+  }
+
+  /** Reassembles fragments. Returns the complete message, or null if there is none yet. */
+  #reassemble(arrival: Arrival): Arrival | null {
+    const { body, peer, client } = arrival;
+    const isServer = this.#options.own !== undefined;
+    if (peer === null && !(isServer && isFragmentationDatagram(body))) return arrival;
+    const { whole, answer } =
+      peer === null
+        ? this.#clientFragmenter.receive(client, body)
+        : this.#peerFragmenter.receive(peer, body);
+    if (answer !== null) this.answer(client, answer);
+    if (whole !== null) return { ...arrival, body: whole };
+    return null;
+  }
+
+  /** Stops sending and receiving. */
+  close(): void {
+    this.#isClosed = true;
+    this.addressBook.close();
+    for (const socket of this.#sockets.values()) if (typeof socket !== 'string') socket.close();
+    this.#sockets.clear();
+  }
+
+  #sendTo(to: Address, bytes: Uint8Array, onError: OnSendError): void {
+    const socket = this.#sockets.get(familyOf(to.host));
+    if (socket === undefined || typeof socket === 'string') {
+      failLater(onError, this.whyUnreachable(to) ?? '');
+      return;
+    }
+    socket.send(bytes, to.port, to.host, (error) => {
+      if (error !== null) onError(describeError(error), errorCodeOf(error) === 'EMSGSIZE');
+    });
+  }
+
+  #attachListeners(socket: Socket): Socket | string {
+    if (this.#isClosed) {
+      socket.close();
+      return 'the transport was closed while the socket was being opened';
+    }
+    const { receive, failed } = this.#options;
+    this.maxDatagramBytes = Math.min(this.maxDatagramBytes, socket.getSendBufferSize());
+    socket.on('message', (bytes, { address, port }) => receive(bytes, { host: address, port }));
+    socket.on('error', (error) => failed(describeError(error)));
+    return socket;
+  }
+}
+
+function isOnThisMachine(address: Address): boolean {
+  if (isLoopback(address)) return true;
+  try {
+    const interfaces = Object.values(networkInterfaces()).flat();
+    return interfaces.some((candidate) => candidate?.address === address.host);
+  } catch {
+    return false; // some sandboxes refuse to list the interfaces
+  }
+}
+
+/** Reports a failed send asynchronously, as a socket would. */
+function failLater(onError: OnSendError, why: string): void {
+  setImmediate(onError, why, false);
+}
+
+/**
+ * Returns the address to bind for an IP family that has no listen address. That is the loopback
+ * address if `listenAddress` is a loopback address, and otherwise the wildcard address. A client
+ * has no listen address, and gets an ephemeral port.
+ */
+function bindAddressFor(listenAddress: Address | undefined, family: Family): Address {
+  const loopback = family === 6 ? '::1' : '127.0.0.1';
+  const wildcard = family === 6 ? '::' : '0.0.0.0';
+  if (listenAddress === undefined) return { host: wildcard, port: 0 };
+  return { host: isLoopback(listenAddress) ? loopback : wildcard, port: listenAddress.port };
+}

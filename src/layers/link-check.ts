@@ -1,0 +1,100 @@
+/**
+ * Keeps a server from sending or logging an invalid link. Its peers would reject that link, so no
+ * later value would be chosen. Links from the network and from the disk have been validated, so
+ * only a layer can make such a link. `CheckedStorage` checks the rest of a state.
+ */
+import type { Link, LinkId } from '../chain.ts';
+import { layerError } from '../checked-storage.ts';
+import type { Uid } from '../composable-paxos.ts';
+import { isLink, isValue } from '../fields.ts';
+import type { PeerMessage } from '../messages.ts';
+import type { ReplicaEvent } from '../replica-events.ts';
+import type { ServerState } from '../state.ts';
+import { type Check, describeMismatch, type KnownServers } from '../validation/mismatch.ts';
+
+/** Returns the links beside the chain of `state` that may have changed since the last save. */
+type KeptLinkFinder = (state: ServerState, lastState: ServerState | null) => Link[];
+
+/** Part I keeps no chosen links. Other files may add finders. */
+export const KEPT_LINK_FINDERS: KeptLinkFinder[] = [];
+
+const MAX_REMEMBERED_LINKS = 16;
+
+/** Checks one run of a server. */
+export class LinkCheck {
+  readonly #founders: readonly Uid[];
+  readonly #knownServers: () => KnownServers;
+  #lastState: ServerState | null = null;
+  /**
+   * The JSON of recent valid links, by id. A link is checked again at each step, because a layer
+   * may mutate it, and comparing is much faster than validating.
+   */
+  readonly #validTexts = new Map<LinkId, string>();
+
+  constructor(founders: readonly Uid[], knownServers: () => KnownServers) {
+    this.#founders = founders;
+    this.#knownServers = knownServers;
+  }
+
+  /** Throws if a state to be saved has an invalid link in its log. */
+  checkState(state: ServerState): void {
+    for (const findLinks of KEPT_LINK_FINDERS) {
+      for (const link of findLinks(state, this.#lastState)) this.#checkLink(link);
+    }
+    this.#lastState = state;
+  }
+
+  /** Throws if a message of Paxos has an invalid link, for which the peers would reject it. */
+  checkMessage(message: PeerMessage): void {
+    let link = message.type === 'promise' ? message.lastAcceptedValue : null;
+    if (message.type === 'accept' || message.type === 'accepted') link = message.proposalValue;
+    if (link !== null && link !== this.#lastState?.acceptedValue) this.#checkLink(link);
+  }
+
+  /** Throws if the JSON of a queued value is no string: printing that value would crash first. */
+  checkEvent(event: ReplicaEvent): void {
+    if (event.event !== 'update' || event.what !== 'queued') return;
+    if (typeof event.value !== 'string') this.#check(isValue, toJson(event.value), 'link.update');
+  }
+
+  /** Spares the link of a validated accept a second validation, unless a layer changes it. */
+  noteReceived(message: PeerMessage): void {
+    if (message.type !== 'accept') return;
+    this.#remember(message.proposalValue, JSON.stringify(message.proposalValue));
+  }
+
+  #checkLink(link: Link): void {
+    const text = toJson(link);
+    if (text === this.#validTexts.get(link.id)) return;
+    this.#check(isLink, text, 'link');
+    this.#remember(link, text);
+  }
+
+  #remember({ id }: Link, text: string): void {
+    if (this.#validTexts.size === MAX_REMEMBERED_LINKS) this.#validTexts.clear();
+    this.#validTexts.set(id, text);
+  }
+
+  /** Validates JSON, as a load does. JSON leaves out a field that is `undefined`, for example. */
+  #check(isValid: Check, json: string, path: string): void {
+    const value: unknown = JSON.parse(json);
+    const uids = this.#knownServers();
+    // A layer may have removed a founder whose links are still in the chain or in the log.
+    if (isValid(value, uids) || isValid(value, this.#founders)) return;
+    fail(describeMismatch(isValid, value, uids, path).text);
+  }
+}
+
+function toJson(value: unknown): string {
+  let text: string | undefined;
+  try {
+    text = JSON.stringify(value);
+  } catch {
+    fail('expected JSON data, got a BigInt or a cycle');
+  }
+  return text ?? fail(`expected JSON data, got ${typeof value}`);
+}
+
+function fail(problem: string): never {
+  throw layerError(`an invalid link: ${problem}`);
+}

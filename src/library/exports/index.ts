@@ -1,0 +1,17 @@
+/** The package's main entry point: replicate your own state machine. */
+export {
+  type CallOptions,
+  type Frozen,
+  type Listener,
+  type LocalState,
+  type Machine,
+  NodeError,
+  type NodeErrorCode,
+  type NodeOptions,
+  type NodeStatus,
+  type ProposeOptions,
+  type ReplicatedNode,
+  type RunningNode,
+  type Step,
+} from '../layers/api.ts';
+export { startNode } from '../node.ts';

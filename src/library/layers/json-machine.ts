@@ -1,0 +1,203 @@
+/** `JsonMachine`: adapts a user's machine, a value and a function, to the store's interface. */
+
+import { isPositiveInteger } from '../../fields.ts';
+import { MAX_ANSWER_LENGTH, type StateMachine } from '../../store/machine/state-machine.ts';
+import { isPromise } from '../../validation/built-ins.ts';
+import { isRecord } from '../../validation/shapes.ts';
+import { NodeError } from './api.ts';
+import { type FrozenJson, formatHash, freezeJson } from './frozen-json.ts';
+import {
+  type AppliedStep,
+  type EncodedCommand,
+  MAX_STATE_LENGTH,
+  type MachineDefinition,
+  splitCommand,
+} from './machine-definition.ts';
+import { checkForMutation } from './mutation-check.ts';
+
+/** The length of a snapshot's pieces. */
+const PIECE_LENGTH = 8_000;
+
+// The three answers that are not JSON. An answer is replicated state, so it never holds the message
+// of an error, which may differ between versions of Node.js.
+const FAILED = '!';
+/** Followed by the digest of the result. */
+const TOO_LONG = '#';
+const NO_RESULT = '';
+
+/** What `apply` did with a command. `length` estimates the memory that the result keeps. */
+export type Applied =
+  | { readonly result: unknown; readonly length: number }
+  | { readonly error: unknown };
+
+const NOTHING_APPLIED: Applied = { result: undefined, length: 0 };
+
+/** Whether the client table's answer holds all that there is to know about a command. */
+export function isCompleteAnswer(answer: string): boolean {
+  return answer !== FAILED && !answer.startsWith(TOO_LONG);
+}
+
+/** Interprets an answer from the client table. Returns null if the result was too long for it. */
+export function parseAnswer(answer: string): Applied | null {
+  if (answer.startsWith(TOO_LONG)) return null;
+  if (answer === FAILED) return { error: new Error('its error is no longer known') };
+  if (answer === NO_RESULT) return NOTHING_APPLIED;
+  return { result: freezeJson(JSON.parse(answer), 'result').value, length: answer.length };
+}
+
+/** What a snapshot holds apart from the state. The field names are stored, and cannot change. */
+interface Trailer {
+  /** The instance of the command that made the state; 0 for `initial`, and null if unknown. */
+  readonly revision: number | null;
+  /** The highest version of any applied command. */
+  readonly version: number;
+}
+
+export class JsonMachine implements StateMachine {
+  readonly #definition: MachineDefinition;
+  #state: FrozenJson;
+  #revision: Trailer['revision'] = 0;
+  #highestVersion = 1;
+  /** The text so far of the state that is being restored; null once the state is complete. */
+  #restoredText: string | null = '';
+  #latest = { answer: NO_RESULT, applied: NOTHING_APPLIED };
+
+  constructor(definition: MachineDefinition) {
+    this.#definition = definition;
+    this.#state = definition.initial;
+  }
+
+  get state(): unknown {
+    return this.#state.value;
+  }
+
+  /** The instance of the command that made the state. A snapshot of version 1.4 leaves it null. */
+  get revision(): number | null {
+    return this.#revision;
+  }
+
+  /** The answer to the latest command, and what `apply` did with it. */
+  get latest(): { readonly answer: string; readonly applied: Applied } {
+    return this.#latest;
+  }
+
+  get size(): string {
+    return `${this.#state.length} characters`;
+  }
+
+  get digest(): string {
+    return formatHash(this.#state.hash);
+  }
+
+  /** Admits every value: only nodes send values, and `apply` ignores one that is no command. */
+  validateCommand(): null {
+    return null;
+  }
+
+  validateQuery(): string {
+    return 'a node has no queries';
+  }
+
+  query(): null {
+    return null;
+  }
+
+  /** Throws, which stops the node, if the command is of a version that the machine lacks. */
+  apply(line: string, instanceNumber: number): string {
+    const command = splitCommand(line);
+    const { state } = this;
+    if (command !== null) this.#admitVersion(command.version);
+    const applied = command === null ? null : this.#run(command);
+    if (this.state !== state) this.#revision = instanceNumber;
+    this.#latest = applied ?? { answer: NO_RESULT, applied: NOTHING_APPLIED };
+    return this.#latest.answer;
+  }
+
+  #admitVersion(commandVersion: number): void {
+    const { version } = this.#definition;
+    if (commandVersion > version) {
+      const why = `the log has had a command of version ${commandVersion}`;
+      throw new NodeError('OTHER_MACHINE', `machine.version is ${version}, but ${why}: upgrade it`);
+    }
+    this.#highestVersion = Math.max(this.#highestVersion, commandVersion);
+  }
+
+  #run({ json, version, checksMutation }: EncodedCommand): { answer: string; applied: Applied } {
+    try {
+      const command = freezeJson(JSON.parse(json), 'command').value;
+      const apply = (...args: [unknown, unknown]) =>
+        checkOutput(this.#definition.apply(...args, version));
+      if (checksMutation) checkForMutation(apply, this.state, command);
+      const output = apply(this.state, command);
+      const { state, result } = freezeOutput(output);
+      this.#definition.onApplied?.({ state: this.state, command, version, output });
+      this.#state = state;
+      if (result === null) return { answer: NO_RESULT, applied: NOTHING_APPLIED };
+      return {
+        answer: answerFor(result),
+        applied: { result: result.value, length: result.length },
+      };
+    } catch (error) {
+      return { answer: FAILED, applied: { error } };
+    }
+  }
+
+  snapshot(): Iterable<unknown> {
+    return piecesOf(this.state, { revision: this.#revision, version: this.#highestVersion });
+  }
+
+  restore(piece: unknown): void {
+    if (typeof piece === 'string') {
+      if (this.#restoredText === null) this.#restoreTrailer(JSON.parse(piece));
+      else this.#restoredText += piece;
+      return;
+    }
+    if (piece !== null) throw new Error('invalid snapshot entry: expected text or null');
+    this.#state = freezeJson(JSON.parse(this.#restoredText ?? ''), 'state');
+    this.#restoredText = null;
+    this.#revision = null;
+  }
+
+  #restoreTrailer(trailer: unknown): void {
+    const { revision, version } = isRecord(trailer) ? trailer : {};
+    const isRevision = revision === null || revision === 0 || isPositiveInteger(revision);
+    if (!isRevision || !isPositiveInteger(version)) {
+      throw new Error('invalid snapshot entry: expected a revision and a version');
+    }
+    this.#admitVersion(version);
+    this.#revision = revision;
+  }
+}
+
+/** Validates the shape of what `apply` has returned. */
+function checkOutput(output: unknown): AppliedStep['output'] {
+  if (isPromise(output)) {
+    output.catch(() => {}); // an unhandled rejection would end the process of every node
+    throw new TypeError('apply must not be async');
+  }
+  if (typeof output === 'object' && output !== null && 'state' in output) return output;
+  throw new TypeError('apply must return { state, result }');
+}
+
+function freezeOutput({ state, result }: AppliedStep['output']) {
+  return {
+    state: freezeJson(state, 'state', MAX_STATE_LENGTH),
+    result: result === undefined ? null : freezeJson(result, 'result', MAX_STATE_LENGTH),
+  };
+}
+
+function answerFor({ value, length, hash }: FrozenJson): string {
+  // Escapes can only add to `length`, so a long result need not be serialized.
+  const text = length > MAX_ANSWER_LENGTH ? null : JSON.stringify(value);
+  return text !== null && text.length <= MAX_ANSWER_LENGTH ? text : TOO_LONG + formatHash(hash);
+}
+
+/** Yields the JSON text of the state in pieces, then null, then the trailer as JSON text. */
+function* piecesOf(state: unknown, trailer: Trailer): Generator<string | null> {
+  const text = JSON.stringify(state);
+  for (let start = 0; start < text.length; start += PIECE_LENGTH) {
+    yield text.slice(start, start + PIECE_LENGTH);
+  }
+  yield null;
+  yield JSON.stringify(trailer);
+}

@@ -1,0 +1,117 @@
+/** Validates a user's `Machine`, and turns its commands into values of the chain and back. */
+
+import { isPositiveInteger, isValue, MAX_VALUE_BYTES } from '../../fields.ts';
+import { excerpt } from '../../validation/mismatch.ts';
+import { isRecord } from '../../validation/shapes.ts';
+import { NodeError } from './api.ts';
+import { type FrozenJson, formatHash, freezeJson, TooLongError } from './frozen-json.ts';
+
+const MACHINE_FIELDS = ['name', 'version', 'initial', 'apply'];
+
+/**
+ * The limit on the JSON text of a state or result. Unlike the store's memory budget, it is the same
+ * on every node, so all nodes reject the same commands.
+ */
+export const MAX_STATE_LENGTH = 16_000_000;
+
+/** The value with which a node reads. It goes through the chain, and changes nothing. */
+export const READ = 'read';
+
+/** A machine that has been validated. */
+export interface MachineDefinition {
+  /** A digest of the name and the initial state. */
+  readonly id: string;
+  readonly version: number;
+  readonly initial: FrozenJson;
+  readonly apply: (state: unknown, command: unknown, version: number) => unknown;
+  /** Called after each command that succeeds. */
+  readonly onApplied?: (step: AppliedStep) => void;
+}
+
+/** The frozen arguments of a call of `apply`, and its valid output as it was before freezing. */
+export interface AppliedStep {
+  readonly state: unknown;
+  readonly command: unknown;
+  readonly version: number;
+  readonly output: { readonly state: unknown; readonly result?: unknown };
+}
+
+/** Validates a machine, and freezes its initial state. Throws `INVALID_OPTIONS`. */
+export function defineMachine(machine: unknown): MachineDefinition {
+  const invalid = (why: string) => new NodeError('INVALID_OPTIONS', why);
+  if (!isRecord(machine) || typeof machine['apply'] !== 'function') {
+    throw invalid('machine must be like { initial: 0, apply: (state, command) => … }');
+  }
+  checkOptionNames(machine, MACHINE_FIELDS, 'machine.');
+  const { name = '', version = 1 } = machine;
+  if (typeof name !== 'string') throw invalid('machine.name must be a string');
+  if (!isPositiveInteger(version)) throw invalid('machine.version must be an integer from 1 up');
+  try {
+    const initial = freezeJson(machine['initial'], 'machine.initial', MAX_STATE_LENGTH);
+    const id = formatHash(freezeJson([name, initial.value], 'machine.initial').hash);
+    return { id, version, initial, apply: machine['apply'].bind(machine) };
+  } catch (error) {
+    throw invalid(messageOf(error));
+  }
+}
+
+/** Throws `INVALID_OPTIONS` if an option is not among `names`. `path` prefixes its name. */
+export function checkOptionNames(options: object, names: readonly string[], path = ''): void {
+  const unknown = Object.keys(options).find((name) => !names.includes(name));
+  if (unknown === undefined) return;
+  const why = `the option ${excerpt(path + unknown)} is unknown: expected ${names.join(', ')}`;
+  throw new NodeError('INVALID_OPTIONS', why);
+}
+
+/** The parts of a command in the chain. */
+export interface EncodedCommand {
+  readonly version: number;
+  /**
+   * Whether the nodes must look for a mutation by `apply`. The proposer decides that, so that all
+   * nodes agree on the outcome, also in a replay.
+   */
+  readonly checksMutation: boolean;
+  readonly json: string;
+}
+
+/**
+ * Encodes a command as the machine's version, `!` if `checksMutation`, a space and JSON:
+ * `1 {"seat":"12A"}`. The format is stored, and cannot change. Throws `INVALID_COMMAND`.
+ */
+export function encodeCommand(command: unknown, version: number, checksMutation = false): string {
+  try {
+    const json = JSON.stringify(freezeJson(command, 'command', MAX_VALUE_BYTES).value);
+    const line = `${version}${checksMutation ? '!' : ''} ${json}`;
+    if (isValue(line)) return line;
+    throw new TooLongError();
+  } catch (error) {
+    const tooLarge = `the command is too large: the limit is ${MAX_VALUE_BYTES} bytes`;
+    throw new NodeError(
+      'INVALID_COMMAND',
+      error instanceof TooLongError ? tooLarge : messageOf(error),
+    );
+  }
+}
+
+/** Splits an encoded command. Returns null for any other value, such as `READ`. */
+export function splitCommand(line: string): EncodedCommand | null {
+  const [prefix, version, mark] = /^([1-9][0-9]*)(!?) /.exec(line) ?? [];
+  if (prefix === undefined) return null;
+  return {
+    version: Number(version),
+    checksMutation: mark === '!',
+    json: line.slice(prefix.length),
+  };
+}
+
+/** Whether a user's function has returned a promise. */
+export function isThenable(value: unknown): boolean {
+  return isRecord(value) && typeof value['then'] === 'function';
+}
+
+/** Describes anything that a user's code may have thrown. */
+export function messageOf(error: unknown): string {
+  if (isRecord(error) && typeof error['message'] === 'string') return error['message'];
+  const isObject = typeof error === 'object' && error !== null;
+  return isObject ? 'it threw an object that is not an Error' : `it threw ${String(error)}`;
+}

@@ -1,0 +1,89 @@
+/** The mixin stack of a node: the store with heartbeats, and four more layers. */
+import type { UpdateWithRequestId } from '../../chain.ts';
+import type { ClientAddress } from '../../environment.ts';
+import type { HeartbeatLeases } from '../../heartbeat-strategy.ts';
+import { provisionalRefusal } from '../../layers/clients/messages.ts';
+import { SERVER_PREFIX } from '../../layers/clients/requests.ts';
+import type { ClientMessage } from '../../messages.ts';
+import type { Constructor } from '../../replicated-value.ts';
+import { HeartbeatStoreReplica, keeping } from '../../store/replicas.ts';
+import type { Store } from '../../store/store.ts';
+import type { LocalState, NodeError, NodeStatus } from './api.ts';
+import { DigestComparison } from './digest-comparison.ts';
+import { isCompleteAnswer, type JsonMachine } from './json-machine.ts';
+import { LocalView } from './local-view.ts';
+import type { MachineDefinition } from './machine-definition.ts';
+import type { RecentOutcomes } from './recent-outcomes.ts';
+import { Relay } from './relay.ts';
+import type { Subscribers } from './subscribers.ts';
+import { UserMachine } from './user-machine.ts';
+
+/** Fewer links than the key-value store keeps, because a restart runs `apply` for each command. */
+const KEEP_LINKS = 1_000;
+
+/** The client address of a node's own program. No network address equals it. */
+export const OWN_PROGRAM = 'own program';
+
+/** Returns the replica class for a machine. The simulator passes a `Base` with smaller limits. */
+export function nodeReplica(
+  definition: MachineDefinition,
+  Base: Constructor<Store & HeartbeatLeases> = keeping(HeartbeatStoreReplica, KEEP_LINKS),
+) {
+  return LocalView(DigestComparison(UserMachine(Relay(Base), definition)));
+}
+
+export type NodeReplica = InstanceType<ReturnType<typeof nodeReplica>>;
+
+/** Where a real node reports to the program that it runs in. */
+interface Program {
+  readonly outcomes: RecentOutcomes;
+  readonly states: Subscribers<LocalState<unknown>>;
+  readonly statuses: Subscribers<NodeStatus>;
+  warn(warning: NodeError): void;
+}
+
+/** Returns the replica class of a real node. */
+export function embeddedReplica(definition: MachineDefinition, program: Program) {
+  return class EmbeddedReplica extends nodeReplica(definition) {
+    /** Other clients may only ask for the status, so that `apply` gets the type that it expects. */
+    override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
+      const isNode = client === OWN_PROGRAM || client.startsWith(SERVER_PREFIX);
+      if (isNode || message.type === 'status' || message.type === 'reach') {
+        return super.receiveFromClient(client, message);
+      }
+      const why = 'this node takes commands and reads only from its own program';
+      if (message.type === 'propose') return this.ignore(why);
+      this.refuseClient(client, message.requestId, provisionalRefusal(why));
+    }
+
+    protected override onRequestApplied(link: UpdateWithRequestId, machine: JsonMachine): void {
+      const { answer, applied } = machine.latest;
+      if (!isCompleteAnswer(answer)) program.outcomes.add(link.request, applied);
+    }
+
+    protected override get hasSubscribers(): boolean {
+      return !program.states.isEmpty;
+    }
+
+    protected override publishState(saved: LocalState<unknown>): void {
+      program.states.publish(saved);
+    }
+
+    protected override publishStatus(status: NodeStatus): void {
+      program.statuses.publish(status);
+    }
+
+    protected override warn(warning: NodeError): void {
+      program.warn(warning);
+    }
+
+    /** Waits at most one window to hand the lease back: by then it has run out anyway. */
+    override retire(done: () => void): void {
+      const timer = this.environment.clock.after(this.windowMs, done);
+      super.retire(() => {
+        timer.cancel();
+        done();
+      });
+    }
+  };
+}

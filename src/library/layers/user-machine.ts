@@ -1,0 +1,107 @@
+/**
+ * `UserMachine`: the layer that makes a store replicate a user's machine, and keeps the past safe
+ * from edits of that machine.
+ *
+ * A restart applies the saved commands again. If `apply` was edited, they could lead to another
+ * state than the one from which callers were answered. So each save includes the digest of the
+ * state, and a node whose replay ends elsewhere refuses to start. A deliberate change raises the
+ * machine's *version*. Each command records the version under which it was proposed, so that
+ * `apply` can treat old commands as before. Nodes of different versions ignore each other, so that
+ * none is sent a command that is too new for it.
+ */
+import type { UpdateLink, UpdateWithRequestId } from '../../chain.ts';
+import type { Constructor } from '../../replicated-value.ts';
+import type { LogOnDisk } from '../../store/log/log.ts';
+import type { Change, StateMachine } from '../../store/machine/state-machine.ts';
+import type { Store } from '../../store/store.ts';
+import { isRecord } from '../../validation/shapes.ts';
+import { NodeError } from './api.ts';
+import { formatHash, freezeJson } from './frozen-json.ts';
+import { JsonMachine } from './json-machine.ts';
+import { type MachineDefinition, splitCommand } from './machine-definition.ts';
+
+/** A node's saved log. The field names are part of the format on disk, and cannot change. */
+interface NodeLogOnDisk extends LogOnDisk {
+  /** The `id` of the machine. */
+  readonly machine: string;
+  /** The digest of the state after the last saved link. */
+  readonly digest: string;
+}
+
+/** Replicates `definition` instead of keys and values. `Base` must include `Store`. */
+export function UserMachine<TBase extends Constructor<Store>>(
+  Base: TBase,
+  definition: MachineDefinition,
+) {
+  const { id, version } = definition;
+  // A cluster's name has no digits after the names of its servers.
+  const digest = formatHash(freezeJson([id, version], 'machine').hash);
+  const suffix = digest.replace(/[0-9]/g, (digit) => 'ghijklmnop'.charAt(Number(digit)));
+
+  return class UserMachine extends Base {
+    protected override createMachine(): StateMachine {
+      return new JsonMachine(definition);
+    }
+
+    get #machine(): JsonMachine {
+      return this.stateMachine as JsonMachine;
+    }
+
+    /** The state after the commands that this replica has applied. It may be stale. */
+    get machineState(): unknown {
+      return this.#machine.state;
+    }
+
+    /** The instance that made `machineState`; or a later one, if a snapshot did not name it. */
+    get revision(): number {
+      return this.#machine.revision ?? this.snapshotInstance - 1;
+    }
+
+    /** The suffix makes this replica reject peers with another machine or version. */
+    override get cluster(): string {
+      return `${super.cluster} of ${suffix}`;
+    }
+
+    /** Leaves out the machine's version, because a retry may come after an upgrade. */
+    override hashOf(command: string): number {
+      return super.hashOf(splitCommand(command)?.json ?? command);
+    }
+
+    protected override get kept(): NodeLogOnDisk {
+      return { ...super.kept, machine: id, digest: this.stateDigest };
+    }
+
+    protected override restore(saved: unknown): void {
+      if (saved === undefined && this.instanceNumber === 1) return super.restore(saved);
+      if (!isRecord(saved) || saved['machine'] !== id) {
+        throw new NodeError('OTHER_MACHINE', OTHER_MACHINE_MESSAGE);
+      }
+      super.restore(saved);
+      if (saved['digest'] === this.stateDigest) return;
+      throw new NodeError('APPLY_CHANGED', APPLY_CHANGED_MESSAGE, { state: this.machineState });
+    }
+
+    protected override onCommandApplied(
+      changes: readonly Change[],
+      link: UpdateLink | UpdateWithRequestId,
+    ): void {
+      super.onCommandApplied(changes, link);
+      if ('request' in link) this.onRequestApplied(link, this.#machine);
+    }
+
+    /** Called after each request, also when the log is replayed at startup. */
+    protected onRequestApplied(_link: UpdateWithRequestId, _machine: JsonMachine): void {}
+  };
+}
+
+export type UserMachine = InstanceType<ReturnType<typeof UserMachine<Constructor<Store>>>>;
+
+const OTHER_MACHINE_MESSAGE =
+  'the files in stateDirectory belong to a machine with another name or initial state: ' +
+  'use that machine, or another stateDirectory';
+
+const APPLY_CHANGED_MESSAGE =
+  'the saved commands no longer lead to the saved state: machine.apply was edited, is not ' +
+  'deterministic, or compares objects by identity. To keep the data, undo the edit, or raise ' +
+  'machine.version and treat commands of earlier versions as before. During development, stop ' +
+  'all nodes and give them a new stateDirectory, to begin again with the initial state';

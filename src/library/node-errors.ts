@@ -1,0 +1,251 @@
+/**
+ * Turns the errors and warnings of a server into `NodeError`s, with advice in terms of the options
+ * of `startNode`. `programs/server/startup-errors.ts` does the same for the command line.
+ */
+
+import { quorumOf, type Uid } from '../composable-paxos.ts';
+import {
+  describeError,
+  Failure,
+  type SettingProblem,
+  settingProblemOf,
+} from '../io/cli/failure.ts';
+import { describeRepair, describeResolvedConflict } from '../io/disk/changed-files.ts';
+import type { StateFile } from '../io/disk/state-directory.ts';
+import type { BaseOptions, ServerWarning } from '../io/host/base-server.ts';
+import { WrongStorageError } from '../layers/lost-disk/storage-ids.ts';
+import type { Doubt } from '../layers/lost-disk/vouching.ts';
+import { STATE_IS_MISSING } from '../state.ts';
+import { formatList } from '../trace/printable.ts';
+import { FatalStateError, OtherClusterError } from '../validation/cluster-check.ts';
+import { NEWER_VERSION_MESSAGE } from '../validation/format-version.ts';
+import { NodeError, type NodeErrorCode, type NodeStatus } from './layers/api.ts';
+import { ADVICE_FOR_TWO_STATES } from './layers/digest-comparison.ts';
+
+const OPTION_ADVICE: Readonly<Record<SettingProblem, readonly [NodeErrorCode, string]>> = {
+  'wildcard address': [
+    'INVALID_OPTIONS',
+    "write the machine's address in the option cluster, and the wildcard in the option listen",
+  ],
+  'own host unresolved': ['NETWORK', 'fix that, or give the address to bind in the option listen'],
+  'address not local': [
+    'NETWORK',
+    'behind NAT or in a container, give the address to bind in the option listen',
+  ],
+  'no key': ['INVALID_OPTIONS', 'give all nodes the same secret in the option key'],
+  'unusable directory': [
+    'STORAGE',
+    "if this node's files are there, fix the error; only a new node may use another stateDirectory",
+  ],
+  'files in use': [
+    'STORAGE',
+    'close the node that uses them, or give each cluster a stateDirectory of its own',
+  ],
+  'no lock': [
+    'STORAGE',
+    'make sure by other means that no second node uses them, and pass externalLock: true',
+  ],
+  'cluster not new': [
+    'INVALID_OPTIONS',
+    'the option newCluster is only for the first start: omit it',
+  ],
+};
+
+const RECOVERY_ADVICE =
+  'If most nodes have lost their files, stop all nodes, and see ' +
+  '"Back up and recover" in src/docs/library-recovery.adoc';
+
+const SPLIT_BRAIN_WARNING =
+  'If it has voted with these files, there may be a split brain, and the following steps ' +
+  'would then lose answered commands. First see "If the nodes have different states" in ' +
+  'src/docs/library-recovery.adoc';
+
+/**
+ * Returns `error` as a `NodeError`. If a setting is the remedy, that decides the code and the
+ * advice. Otherwise the code is `defaultCode`.
+ */
+export function explainError(defaultCode: NodeErrorCode, error: unknown): NodeError {
+  if (error instanceof NodeError) return error;
+  const problem = settingProblemOf(error);
+  if (problem === null) return new NodeError(defaultCode, describeError(error), { cause: error });
+  const [code, advice] = OPTION_ADVICE[problem];
+  return new NodeError(code, `${describeError(error)}; ${advice}`, { cause: error });
+}
+
+/** Explains an error that stops a node after it has bound its port. */
+export function explainFailure(error: unknown, options: BaseOptions): NodeError {
+  if (error instanceof WrongStorageError) return explainWrongStorage(error, options);
+  // With the port bound, only files cause a `Failure`.
+  if (error instanceof Failure || error instanceof NodeError) return explainError('STORAGE', error);
+  const why = `node ${options.uid} stops: ${describeError(error)}`;
+  if (!(error instanceof FatalStateError)) return new NodeError('INTERNAL', why, { cause: error });
+  const message = `${why}, or apply is not deterministic. ${ADVICE_FOR_TWO_STATES}`;
+  return new NodeError('DIVERGED', message, { cause: error });
+}
+
+/** Explains why a node cannot start from its state file. */
+export function explainState(error: unknown, file: StateFile, options: BaseOptions): NodeError {
+  const why = describeError(error);
+  const explain = (code: NodeErrorCode, ...advice: string[]) => {
+    const message = [`the state file ${file.path} cannot be used: ${why}`, ...advice].join('. ');
+    return new NodeError(code, message, { cause: error });
+  };
+  if (why.includes(NEWER_VERSION_MESSAGE)) return explain('STORAGE');
+  const otherDirectory = 'To begin a new cluster, give all nodes a new stateDirectory';
+  if (error instanceof OtherClusterError) {
+    const keepData = `To keep the data, list exactly ${error.members} in the option cluster`;
+    return explain('OTHER_MACHINE', keepData, otherDirectory);
+  }
+  const keepFiles = 'To keep the data, open it only with the program and options that wrote it';
+  if (error instanceof FatalStateError) return explain('OTHER_MACHINE', keepFiles, otherDirectory);
+  if (file.isIntact) {
+    const writer = 'Its checksum is valid, so another node, kind of server or version wrote it';
+    return explain('OTHER_MACHINE', writer, keepFiles, otherDirectory);
+  }
+  if (why === STATE_IS_MISSING) {
+    const keepData = 'To keep the data, move the file back, but never an older copy of it';
+    return explain('STATE_LOST', keepData, adviceToRejoin(options));
+  }
+  const keepData = 'To keep the data, undo any change that you have made to the file';
+  return explain('STORAGE', keepData, adviceToRejoin(options));
+}
+
+/** Explains why a node cannot start with its file of storage ids, at `path`. */
+export function explainStorageIds(error: unknown, path: string, options: BaseOptions): NodeError {
+  if (error instanceof Failure) {
+    return explainFailure(error, options);
+  }
+  const why = `the file of storage ids ${path} cannot be used: ${describeError(error)}`;
+  const advice = 'Undo any change that you have made to the file, or set it aside: it has a copy';
+  const message = why.includes(NEWER_VERSION_MESSAGE) ? why : `${why}. ${advice}`;
+  return new NodeError('STORAGE', message, { cause: error });
+}
+
+function explainWrongStorage(error: WrongStorageError, options: BaseOptions): NodeError {
+  const { uid, stateDirectory } = options;
+  const reset =
+    'To give up the data, or if no command was ever answered, stop all nodes, and set aside the ' +
+    'files of all of them';
+  const message = [
+    `node ${uid} cannot vote with the files in ${stateDirectory}: ${error.message}`,
+    ...(error.mayHaveVoted ? [SPLIT_BRAIN_WARNING] : []),
+    `To keep the data, start ${uid} with the stateDirectory that has its latest files (${uid}.*)`,
+    adviceToRejoin(options),
+    reset,
+  ];
+  return new NodeError('STATE_LOST', message.join('. '), { cause: error });
+}
+
+/** Says why a node has no vote. */
+export function describeMissingVote(uid: Uid, peers: readonly Uid[]): string {
+  return `node ${uid} has no vote until ${formatList(peers)} can vouch for its state`;
+}
+
+function explainWait(doubt: Doubt, peers: readonly Uid[], { uid }: BaseOptions): NodeError {
+  const override =
+    doubt === 'new'
+      ? `If ${uid} has never voted, newCluster: true`
+      : 'If its files are the latest, and no backup, moved: true';
+  const advice = `Start all nodes. ${override} lets it wait only for a quorum`;
+  return new NodeError('UNAVAILABLE', `${describeMissingVote(uid, peers)}. ${advice}`);
+}
+
+function adviceToRejoin({ uid, cluster }: BaseOptions): string {
+  const { size } = cluster;
+  if (quorumOf(size) === size) return `A cluster of ${size} cannot replace a lost state`;
+  return (
+    `If the state is lost, set aside any files ${uid}.* in the directory, keep the other nodes ` +
+    `running, and start ${uid} with rejoin: true. ${RECOVERY_ADVICE}`
+  );
+}
+
+/** Says why a call has timed out, during which node `uid` has answered `answered` other calls. */
+export function explainTimeout(
+  uid: Uid,
+  uids: readonly Uid[],
+  { hasQuorum, isMaster }: NodeStatus,
+  answered: number,
+): string {
+  const remedy = 'make fewer calls at once, or raise timeoutMs';
+  if (!hasQuorum && answered === 0) {
+    return `no quorum of the nodes ${uids.join(', ')} has answered in time`;
+  }
+  // `hasQuorum` stays true on a follower that hears the master, but cannot send to it.
+  const unheard = isMaster ? '' : `. Also check that the network lets ${uid} send to the master`;
+  if (hasQuorum && answered > 0) {
+    const cause = `the nodes are overloaded; ${remedy}${unheard}`;
+    return `the time is up, although node ${uid} is in touch with a quorum: ${cause}`;
+  }
+  // A node notices failures late, and overload can cost a master its lease.
+  return (
+    `the time is up. Either nodes have just failed, or ${uid} is catching up, or the nodes are ` +
+    `overloaded: then ${remedy}${unheard}`
+  );
+}
+
+/** Explains a problem that does not stop the node. Returns null if nobody needs to act. */
+export function explainWarning(warning: ServerWarning, options: BaseOptions): NodeError | null {
+  const { uid } = options;
+  switch (warning.kind) {
+    case 'other cluster':
+      return new NodeError(
+        'OTHER_MACHINE',
+        `node ${uid} ignores ${warning.source}, which has another cluster, or a machine with ` +
+          'another name, initial state or version: give all nodes the same cluster and machine. ' +
+          'This warning is expected while you upgrade the nodes to a new machine.version',
+      );
+    case 'other key':
+      return new NodeError(
+        'NETWORK',
+        `the nodes ${uid} and ${warning.peer} ignore each other, because they do not have the ` +
+          'same key: give all nodes the same secret in the option key',
+      );
+    case 'lookup failed':
+      return new NodeError(
+        'NETWORK',
+        `${warning.why}. Node ${uid} keeps trying; check the address in the option cluster`,
+      );
+    case 'loopback':
+      return new NodeError(
+        'NETWORK',
+        `node ${warning.why}: write the machine's network address in the option cluster, ` +
+          `or ${warning.wildcard} in the option listen`,
+      );
+    case 'storage ids differ':
+      return new NodeError(
+        'STORAGE',
+        `the nodes ${uid} and ${warning.peer} ignore each other, because ${warning.uid} has ` +
+          `voted with two different states. ${ADVICE_FOR_TWO_STATES}`,
+      );
+    case 'still waiting':
+      return explainWait(warning.doubt, warning.peers, options);
+    case 'rejoins':
+      return new NodeError('STATE_LOST', `node ${uid} rejoins, because ${warning.why}`);
+    case 'keeps rejecting':
+      return new NodeError(
+        'NETWORK',
+        `node ${uid} ignores every message from ${warning.source}: ${warning.why}. Check ` +
+          'that all nodes have the same option cluster, and each its own stateDirectory',
+      );
+    case 'lease lapses':
+      return new NodeError(
+        'NETWORK',
+        `the lease of ${warning.windowMs} ms keeps lapsing, because a renewal took up to ` +
+          `${warning.renewalMs} ms: for slow disks, distant nodes or a busy event loop, start ` +
+          `each node with leaseMs: ${warning.advisedMs}`,
+      );
+    case 'conflict resolved':
+      return new NodeError('STORAGE', describeResolvedConflict(warning.path, warning.renamedTo));
+    case 'repaired':
+      return new NodeError('STORAGE', describeRepair(warning.path));
+    case 'rejoin stuck':
+      return new NodeError(
+        'STATE_LOST',
+        `node ${uid} may be unable to rejoin, because too many nodes have lost their state: ` +
+          'start every node that has its files from those files. ' +
+          RECOVERY_ADVICE,
+      );
+    case 'rejoin waiting':
+      return null;
+  }
+}

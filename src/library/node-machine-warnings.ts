@@ -1,0 +1,46 @@
+/**
+ * Warns of a machine that may behave otherwise on a node than in a direct call. Nothing here
+ * changes what a command does, so old and new nodes agree, and saved logs still replay.
+ */
+import { NodeError, type NodeErrorCode } from './layers/api.ts';
+import { findLosses, findLossesOfState, type Losses } from './layers/json-losses.ts';
+import type { AppliedStep } from './layers/machine-definition.ts';
+
+export class MachineWarnings {
+  readonly #warn: (warning: NodeError) => void;
+  readonly #warnedTopics = new Set<string>();
+
+  /** Each warning has the code with which a node refuses other faults of the same value. */
+  constructor(warn: (warning: NodeError) => void) {
+    this.#warn = warn;
+  }
+
+  checkInitial(initial: unknown): void {
+    const losses = findLossesOfState(initial, 'machine.initial');
+    this.#report('INVALID_OPTIONS', 'state', losses);
+  }
+
+  checkCommand(command: unknown): void {
+    this.#report('INVALID_COMMAND', 'command', findLosses(command, 'command'));
+  }
+
+  checkStep(step: AppliedStep): void {
+    const { state, command, output } = step;
+    // The search for an object at two places is cheap only in a state that had none before.
+    const losses = this.#warnedTopics.has('state twoPlaces')
+      ? findLosses(output.state, 'state', state)
+      : findLossesOfState(output.state, 'state', state, command);
+    this.#report('APPLY_FAILED', 'state', losses);
+    this.#report('APPLY_FAILED', 'result', findLosses(output.result, 'result'));
+  }
+
+  #report(code: NodeErrorCode, subject: string, losses: Losses): void {
+    for (const [kind, description] of losses) {
+      if (this.#warnedTopics.has(`${subject} ${kind}`)) continue;
+      this.#warnedTopics.add(`${subject} ${kind}`);
+      this.#warn(new NodeError(code, `${description}. ${LOSS_ADVICE}`));
+    }
+  }
+}
+
+const LOSS_ADVICE = 'The node goes on. simulateMachine tests whether this changes an answer';

@@ -1,0 +1,436 @@
+/**
+ * `startNode`: a server inside a user's program, which replicates the user's machine. Each call is
+ * a request of a client session to the replica in this process. This file turns the outcome of the
+ * request into a result or a `NodeError`.
+ */
+import '../trace/all-modes.ts';
+import { performance } from 'node:perf_hooks';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { parseRequestId, type RequestId } from '../chain.ts';
+import type { Clock, Messenger } from '../environment.ts';
+import { isRequestId } from '../fields.ts';
+import { Alarm } from '../io/alarm.ts';
+import { type PoolResult, SessionPool } from '../io/client/session-pool.ts';
+import type { ClientMessage } from '../messages.ts';
+import { messengerWith } from '../store/messenger-with.ts';
+import { isRecord } from '../validation/shapes.ts';
+import {
+  type CallOptions,
+  type Frozen,
+  type Listener,
+  type LocalState,
+  type Machine,
+  NodeError,
+  type NodeOptions,
+  type NodeStatus,
+  type ProposeOptions,
+  type RunningNode,
+  type Step,
+} from './layers/api.ts';
+import { type Applied, parseAnswer } from './layers/json-machine.ts';
+import { ListenerQueue } from './layers/listener-queue.ts';
+import { OUT_OF_TOUCH } from './layers/local-view.ts';
+import {
+  checkOptionNames,
+  defineMachine,
+  encodeCommand,
+  type MachineDefinition,
+  messageOf,
+  READ,
+} from './layers/machine-definition.ts';
+import { RecentOutcomes } from './layers/recent-outcomes.ts';
+import { embeddedReplica, OWN_PROGRAM } from './layers/replica.ts';
+import { type BacklogPolicy, keepChanges, keepLatest, Subscribers } from './layers/subscribers.ts';
+import { describeMissingVote, explainTimeout } from './node-errors.ts';
+import { MachineWarnings } from './node-machine-warnings.ts';
+import { NodeServer } from './node-server.ts';
+import { shareSignal } from './node-signal.ts';
+import { isKnownAsStrict } from './node-strict-mode.ts';
+
+const DEFAULT_TIMEOUT_MS = 10_000;
+/** The longest delay of Node's timers: about 25 days. */
+const MAX_TIMEOUT_MS = 2 ** 31 - 1;
+/** How long `close` waits for open calls. */
+const CLOSE_TIMEOUT_MS = 2_000;
+/** How V8 words a change to a frozen object. Only the hint depends on it, and no answer. */
+const FROZEN_ERROR = /^Cannot (?:assign to read only|delete|redefine) property| is not extensible$/;
+const FROZEN_HINT = 'Note that its arguments are frozen: it must return a changed copy';
+const USED_ID = 'the option requestId belongs to another command: omit it for a new command';
+const FOREIGN_ID =
+  'the option requestId names an instance that this cluster has not reached: it must come from ' +
+  'an error of this cluster with the code OUTCOME_UNKNOWN';
+
+/** The listeners' clock. Its timer outlasts a node's own, so that the last change is delivered. */
+const SUBSCRIBER_CLOCK: Pick<Clock, 'now' | 'after'> = {
+  now: () => performance.now(),
+  after: (delayMs, callback) => {
+    if (delayMs > 0) return new Alarm(delayMs, callback);
+    const immediate = setImmediate(callback);
+    return { cancel: () => clearImmediate(immediate) };
+  },
+};
+
+/**
+ * Starts one node of a cluster that replicates `options.machine`. Resolves once the node runs,
+ * which needs no other node. Rejects with a `NodeError`, and then leaves nothing open.
+ *
+ * If you pass type arguments, pass `State`, `Command` and `Result`. Leave out the others.
+ */
+// A second overload would be simpler, but would lose the types in `options.map(startNode)`.
+export function startNode<
+  State,
+  Command,
+  Result,
+  // biome-ignore lint/suspicious/noExplicitAny: with `unknown`, no wrapper is a `typeof startNode`
+  Output extends { readonly result: any } = { readonly result: Result },
+  Apply extends Machine<State, Command, Result>['apply'] | false = false,
+  AnyObject = object,
+>(
+  options: Omit<NodeOptions<unknown, never, unknown>, 'machine'> & {
+    readonly machine: InferredMachine<State, Command, Result, Output, Apply, AnyObject>;
+  },
+): Promise<RunningNode<State, Command, ResultOf<Result, Output, Apply, AnyObject>>>;
+export async function startNode(
+  options: NodeOptions<unknown, unknown, unknown>,
+): Promise<RunningNode<unknown, unknown, unknown>> {
+  const node = new EmbeddedNode(options);
+  await node.start();
+  return {
+    propose: (command, options) => node.propose(command, options),
+    read: (options) => node.read(options),
+    readStale: () => node.readStale(),
+    subscribe: (listener) => node.states.add(checkListener(listener)),
+    status: () => node.status(),
+    subscribeToStatus: (listener) => node.statuses.add(checkListener(listener)),
+    close: () => node.close(),
+    stopped: node.stopped,
+  };
+}
+
+/** How a request has ended. */
+interface Call {
+  readonly result: PoolResult;
+  /** What `apply` did with the command; null if that is not known. */
+  readonly applied: Applied | null;
+  /** False if the request has certainly not reached a master. */
+  readonly isSent: boolean;
+}
+
+type EmbeddedReplica = InstanceType<ReturnType<typeof embeddedReplica>>;
+
+class EmbeddedNode {
+  readonly stopped: Promise<NodeError | null>;
+  readonly #listenerQueue = new ListenerQueue(SUBSCRIBER_CLOCK);
+  readonly states = this.#createSubscribers<LocalState<unknown>>('subscribe', keepLatest);
+  readonly statuses = this.#createSubscribers<NodeStatus>('subscribeToStatus', keepChanges);
+  readonly #server: NodeServer;
+  readonly #machine: MachineDefinition;
+  readonly #checksMutation: boolean;
+  readonly #warnings: MachineWarnings;
+  readonly #clients: SessionPool;
+  /** The requests of open calls, once they have been sent. */
+  readonly #sentRequests = new Set<RequestId>();
+  readonly #outcomes = new RecentOutcomes((request) => this.#sentRequests.has(request));
+  readonly #openCalls = new Set<Promise<PoolResult>>();
+  #replica!: EmbeddedReplica; // from `start` on
+  #messenger: Messenger | null = null;
+  #answeredCalls = 0;
+  #hasStopped = false;
+  #failure: NodeError | null = null;
+  #closing: Promise<void> | null = null;
+  #onStopped!: (failure: NodeError | null) => void;
+
+  constructor(options: NodeOptions<unknown, unknown, unknown>) {
+    this.#server = new NodeServer(options, {
+      wrapMessenger: (messenger) => this.#interceptReplies(messenger),
+      onStarted: (replica) => {
+        this.#replica = replica as EmbeddedReplica;
+        this.#replica.refreshView();
+      },
+      onVouched: () => this.#replica?.refreshView(),
+      onFailure: (error) => this.#fail(error),
+    });
+    const machine = defineMachine(options.machine);
+    this.#checksMutation = !isKnownAsStrict(machine);
+    const warn = (warning: NodeError) => this.#server.warnOfProgram(warning);
+    this.#warnings = new MachineWarnings(warn);
+    this.#warnings.checkInitial(options.machine.initial);
+    this.#machine = { ...machine, onApplied: (step) => this.#warnings.checkStep(step) };
+    const { uid, uids } = this.#server;
+    this.#clients = new SessionPool(
+      () => uids,
+      () => uid,
+      () => this.#replica.instanceNumber,
+      (_to, message) => this.#sendToReplica(message),
+    );
+    this.stopped = new Promise((resolve) => {
+      this.#onStopped = resolve;
+    });
+  }
+
+  async start(): Promise<void> {
+    const warn = (warning: NodeError) => this.#server.warn(warning);
+    const { states, statuses } = this;
+    const program = { outcomes: this.#outcomes, states, statuses, warn };
+    await this.#server.start(embeddedReplica(this.#machine, program));
+  }
+
+  async propose(command: unknown, options: ProposeOptions = {}): Promise<unknown> {
+    checkCallOptions(options, ['timeoutMs', 'signal', 'requestId']);
+    const value = encodeCommand(command, this.#machine.version, this.#checksMutation);
+    this.#warnings.checkCommand(command);
+    const answeredBefore = this.#answeredCalls;
+    const { result, applied, isSent } = await (options.requestId === undefined
+      ? this.#call(value, options)
+      : this.#retry(value, options.requestId, options));
+    if (result.outcome === 'refused') {
+      const message = `${result.lastWord}: read the state to see whether the command took effect`;
+      throw new NodeError('REQUEST_EXPIRED', message);
+    }
+    if (result.outcome !== 'answered') {
+      const { why, cause } = this.#explain(options, answeredBefore);
+      // Whatever became of a retry, the first attempt may still take effect.
+      const requestId = options.requestId ?? (isSent ? result.requestId : null);
+      if (requestId === null) {
+        throw new NodeError('UNAVAILABLE', `the command was not sent: ${why}`, { cause });
+      }
+      const message = `the command may or may not take effect: ${why}`;
+      throw new NodeError('OUTCOME_UNKNOWN', message, { cause, requestId });
+    }
+    if (applied === null) {
+      const message = 'the command has taken effect, but its result was too long to keep';
+      throw new NodeError('RESULT_LOST', message);
+    }
+    if ('result' in applied) return applied.result;
+    const { error } = applied;
+    const message = `machine.apply failed, so the state is unchanged: ${messageOf(error)}`;
+    const hint = FROZEN_ERROR.test(messageOf(error)) ? `. ${FROZEN_HINT}` : '';
+    throw new NodeError('APPLY_FAILED', message + hint, { cause: error });
+  }
+
+  async read(options: CallOptions = {}): Promise<unknown> {
+    checkCallOptions(options, ['timeoutMs', 'signal']);
+    const answeredBefore = this.#answeredCalls;
+    const { result } = await this.#call(READ, options);
+    if (result.outcome === 'answered') return this.readStale().state;
+    const { why, cause } =
+      result.outcome === 'refused'
+        ? { why: result.lastWord, cause: undefined }
+        : this.#explain(options, answeredBefore);
+    throw new NodeError('UNAVAILABLE', `the read has failed: ${why}`, { cause });
+  }
+
+  readStale(): LocalState<unknown> {
+    return this.#replica.localState;
+  }
+
+  status(): NodeStatus {
+    return this.#hasStopped ? OUT_OF_TOUCH : this.#replica.nodeStatus;
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= (async () => {
+      const timeout = setTimeout(() => this.#clients.giveUp(), CLOSE_TIMEOUT_MS);
+      await Promise.all(this.#openCalls);
+      clearTimeout(timeout);
+      await this.#server.close();
+      this.#markAsStopped(null); // no effect after a failure
+    })();
+    return this.#closing;
+  }
+
+  /**
+   * Like `#call`, under the caller's id. Throws if the id names a future instance: once the nodes
+   * have forgotten such a request, a retry would look new, and take effect again.
+   */
+  async #retry(value: string, requestId: RequestId, options: CallOptions): Promise<Call> {
+    const { since } = parseRequestId(requestId);
+    if (since <= this.#replica.instanceNumber) return this.#call(value, { ...options, requestId });
+    const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = options;
+    const deadlineMs = performance.now() + timeoutMs;
+    const read = await this.#call(READ, { timeoutMs, signal }); // this node may lag behind
+    if (read.result.outcome !== 'answered') return read;
+    if (since > this.#replica.instanceNumber) throw new NodeError('INVALID_OPTIONS', FOREIGN_ID);
+    const leftMs = Math.max(1, deadlineMs - performance.now());
+    return this.#call(value, { timeoutMs: leftMs, signal, requestId });
+  }
+
+  /** Gets a value chosen. Throws if another value has taken effect under its request id. */
+  async #call(
+    value: string,
+    { timeoutMs = DEFAULT_TIMEOUT_MS, signal, requestId }: ProposeOptions,
+  ): Promise<Call> {
+    if (signal?.aborted) await nextTurn(); // a retry loop must not block the event loop
+    // A code that invites a retry would keep a caller's loop going forever.
+    if (this.#closing !== null || this.#failure !== null) {
+      const { why, cause } = this.#explain({}, this.#answeredCalls);
+      throw new NodeError('STOPPED', `the node takes no more calls: ${why}`, { cause });
+    }
+    const request = { type: 'request', value, ...(requestId ? { requestId } : {}) } as const;
+    const limitMs = Math.min(timeoutMs, MAX_TIMEOUT_MS);
+    const shared = signal && shareSignal(signal);
+    const call = this.#clients.sendRequest(request, limitMs, /* mayMove */ false, shared);
+    this.#openCalls.add(call);
+    const result = await call;
+    this.#openCalls.delete(call);
+    let isSent = true;
+    // Another call may be busy with the same request.
+    if (result.requestId !== null && !this.#clients.isInFlight(result.requestId)) {
+      this.#sentRequests.delete(result.requestId);
+      isSent = this.#replica.abandon(result.requestId);
+    }
+    const reply = result.outcome === 'answered' ? result.reply : null;
+    if (reply?.type !== 'answered') return { result, applied: null, isSent };
+    this.#answeredCalls += 1;
+    if (reply.commandHash !== undefined && reply.commandHash !== this.#replica.hashOf(value)) {
+      throw new NodeError('INVALID_OPTIONS', USED_ID);
+    }
+    const applied = this.#outcomes.get(reply.requestId) ?? parseAnswer(reply.answer);
+    return { result, applied, isSent };
+  }
+
+  /** Returns why a call got no answer. `answeredBefore` is `#answeredCalls` when it began. */
+  #explain({ signal }: CallOptions, answeredBefore: number): { why: string; cause: unknown } {
+    const { uid, uids, latestWarning } = this.#server;
+    if (signal?.aborted) return { why: 'the call was aborted', cause: signal.reason };
+    if (this.#failure !== null) return { why: this.#failure.message, cause: this.#failure };
+    if (this.#closing !== null) return { why: `node ${uid} is closed`, cause: undefined };
+    const waitsFor = this.#messenger?.waitsFor?.() ?? [];
+    const why =
+      waitsFor.length > 0
+        ? describeMissingVote(uid, waitsFor)
+        : explainTimeout(uid, uids, this.status(), this.#answeredCalls - answeredBefore);
+    return { why, cause: latestWarning ?? undefined };
+  }
+
+  #sendToReplica(message: ClientMessage): void {
+    if (message.type === 'request') this.#sentRequests.add(message.requestId);
+    this.#server.turns.run(() => this.#replica.receiveFromClient(OWN_PROGRAM, message));
+  }
+
+  #interceptReplies(messenger: Messenger): Messenger {
+    this.#messenger = messenger;
+    return messengerWith(messenger, {
+      reply: (to, reply) => {
+        if (to === OWN_PROGRAM) this.#clients.receive(this.#server.uid, reply);
+        else messenger.reply(to, reply);
+      },
+    });
+  }
+
+  #fail(error: NodeError): void {
+    this.#failure = error;
+    this.#clients.giveUp();
+    this.#server.warn(error); // the program may have no call open, and may not await `stopped`
+    this.#markAsStopped(error);
+  }
+
+  #markAsStopped(failure: NodeError | null): void {
+    this.#hasStopped = true;
+    this.statuses.publish(OUT_OF_TOUCH);
+    this.#onStopped(failure);
+  }
+
+  #createSubscribers<Value extends object>(
+    method: string,
+    policy: BacklogPolicy<Value>,
+  ): Subscribers<Value> {
+    return new Subscribers(this.#listenerQueue, policy, (cause) => {
+      const why = messageOf(cause);
+      const message = `a listener of ${method} has failed, and stays subscribed: ${why}`;
+      this.#server.warnOfProgram(new NodeError('INVALID_OPTIONS', message, { cause }));
+    });
+  }
+}
+
+function checkListener<Value>(listener: Listener<Value>): Listener<Value> {
+  if (typeof listener === 'function') return listener;
+  throw new NodeError('INVALID_OPTIONS', 'the listener must be a function');
+}
+
+/** Throws `INVALID_OPTIONS` unless the options of a call are valid, and all are among `names`. */
+function checkCallOptions(options: unknown, names: readonly string[]): void {
+  const invalid = (why: string) => new NodeError('INVALID_OPTIONS', why);
+  if (!isRecord(options)) throw invalid('the options of a call must be an object');
+  checkOptionNames(options, names);
+  const { timeoutMs = DEFAULT_TIMEOUT_MS, signal, requestId } = options;
+  if (typeof timeoutMs !== 'number' || !(timeoutMs > 0)) {
+    throw invalid('the option timeoutMs must be a number above 0');
+  }
+  if (signal !== undefined && !isSignal(signal)) {
+    throw invalid('the option signal must be an AbortSignal');
+  }
+  if (requestId !== undefined && !isRequestId(requestId)) {
+    throw invalid('the option requestId must come from an error with the code OUTCOME_UNKNOWN');
+  }
+}
+
+function isSignal(signal: unknown): boolean {
+  const methods = ['addEventListener', 'removeEventListener'];
+  return isRecord(signal) && methods.every((name) => typeof signal[name] === 'function');
+}
+
+// The inference of `startNode`'s types. It lets one signature accept all programs in
+// `test/library/typed-programs/`. Nothing below affects a running node.
+//
+// `Apply` is the type of the machine's `apply`. `AnyObject` is `object` in every call: as a
+// parameter, it makes TypeScript postpone a condition until the call.
+
+type ApplyReturning<State, Command, Output> = (
+  state: NoInfer<Frozen<State>>,
+  command: Command,
+  version: number,
+) => Output;
+
+/**
+ * A `Machine` from which TypeScript also infers `Apply`, and all that `apply` returns,
+ * as `Output`. It infers them from the last branch, which no call takes. Once `Command` is known,
+ * `apply` has one signature, which TypeScript needs to instantiate a generic function.
+ */
+type InferredMachine<State, Command, Result, Output, Apply, AnyObject> = {
+  // An editor shows this copy of the comment in `Machine` for an inline `apply`.
+  /**
+   * Returns the next state, and the result for the caller of `propose`. Every node calls it for
+   * every command, and again after a restart. So it must depend only on its arguments, and have no
+   * side effects. The arguments are frozen. If it throws, the state stays as it was.
+   *
+   * `version` is the machine's version when the command was proposed. A command of an earlier
+   * version must keep doing what it did then.
+   */
+  readonly apply:
+    | ApplyForUnknownCommand<Command>
+    | ApplyReturning<
+        State,
+        Command,
+        Step<State, Result> | (Output & { readonly state: NoInfer<Frozen<State>> })
+      >;
+} & Omit<Machine<State, Command, Result>, 'apply'> &
+  ([AnyObject] extends [object]
+    ? unknown
+    : { apply: Apply & ApplyReturning<State, Command, Output> });
+
+/**
+ * An alternative type for `apply` while `Command` is unknown. It is `never` without
+ * `strictFunctionTypes` (the first condition).
+ *
+ * Its two signatures keep TypeScript from instantiating a generic function with an unknown command.
+ * They do not match each other, so they give the function's parameters no types.
+ */
+type ApplyForUnknownCommand<Command> = ((command: 0) => void) extends (command: unknown) => void
+  ? never
+  : unknown extends Command
+    ? { (): never; <_>(): never }
+    : never;
+
+/**
+ * The type of a node's results. If `apply` returns several types, TypeScript infers only the first
+ * as `Result`, but all of them in `Output`. `Apply` then misses its constraint, so TypeScript
+ * replaces it with that constraint, which includes `false`.
+ *
+ * TypeScript can decide this form of the condition even in a generic caller.
+ */
+type ResultOf<Result, Output extends { readonly result: unknown }, Apply, AnyObject> = {
+  apply: NonNullable<Apply>;
+} extends { apply: AnyObject }
+  ? Result
+  : Output['result'];

@@ -1,0 +1,185 @@
+/**
+ * The command line of `server.ts`: the flags that every server has (`PLAIN_FLAGS`), plus those of
+ * the optional features (key-value store, leaderless mode, membership changes and HTTP).
+ */
+
+import type { Command, OptionValues } from 'commander';
+import type { Uid } from '../../composable-paxos.ts';
+import { STORE_AND_MEMBERSHIP_FLAGS } from '../../io/cli/extensions.ts';
+import { RECOVERY_GUIDE, UsageError } from '../../io/cli/failure.ts';
+import { parseWholeNumber } from '../../io/cli/program.ts';
+import { classifyArguments } from '../../io/cli/typos.ts';
+import {
+  type Address,
+  addressOf,
+  type Cluster,
+  isWildcardAddress,
+  normalizeUid,
+  parseServerName,
+} from '../../io/cluster.ts';
+import { loadCluster } from '../../io/cluster-file.ts';
+import { ALLOW_ORIGIN_HELP, parseHttpOptions, TOKEN_FILE_HELP } from '../../io/http/options.ts';
+import { loadSharedKey } from '../../io/udp/shared-key.ts';
+import { kindToOptions, kindWith } from '../../store/modes.ts';
+import { UID } from '../../validation/shapes.ts';
+import { adviceToExportKeys, adviceToReplaceMember } from './full-advice.ts';
+import { KIND_FLAGS, validateKind } from './mode-flags.ts';
+import {
+  addFlags,
+  PLAIN_FLAGS,
+  parseAddressFlag,
+  parsePlainOptions,
+  parseServerArguments,
+  serverCommand,
+} from './plain-options.ts';
+
+/**
+ * The parsed command line. Null means that a flag was not given. `--help all` explains the flags.
+ */
+export type ServerOptions = ReturnType<typeof readServerOptions>;
+
+/** The upper limit of `--keep-links`: how many links a key-value server keeps. */
+const MAX_KEEP_LINKS = 1_000_000;
+
+const EXAMPLES = `
+Examples:
+  node --import tsx server.ts A
+  node --import tsx server.ts B --master --state-dir /var/lib/paxos
+  node --import tsx server.ts A --store --state-dir stores --http 8001
+  node --import tsx server.ts A --leaderless --http 8001
+  node --import tsx server.ts B --journal
+  node --import tsx server.ts C --master --prefer B    same flags on all servers
+  node --import tsx server.ts A --members --new-cluster  at its first start
+  node --import tsx server.ts D --join A=127.0.0.1:1234 --listen 127.0.0.1:1237
+  node --import tsx server.ts D --members              after it has joined
+  node --import tsx server.ts C --drop 0.2 --duplicate 0.1 --delay 0-50 --trace c.ndjson
+
+Ctrl-C stops the server gracefully; a second Ctrl-C stops it at once.`;
+
+/** Defines the command line with all flags, in the groups that the help shows. */
+export function fullServerCommand(): Command {
+  const { server, network, shown } = PLAIN_FLAGS;
+  const command = addFlags(serverCommand().optionsGroup('The cluster:'), KIND_FLAGS);
+  addFlags(
+    command.optionsGroup('The server:'),
+    server.filter((flag) => !KIND_FLAGS.includes(flag)),
+  );
+  addFlags(command, STORE_AND_MEMBERSHIP_FLAGS)
+    .optionsGroup('HTTP (with --store or --leaderless):')
+    .option('--http <ADDRESS>', 'serve HTTP on this port, or on HOST:PORT')
+    .option('--http-token-file <FILE>', TOKEN_FILE_HELP)
+    .option('--http-cert-file <FILE>', 'serve HTTPS with this certificate (PEM)')
+    .option('--http-key-file <FILE>', "the certificate's key (PEM), in a private file")
+    .option('--http-allow-origin <ORIGIN>', ALLOW_ORIGIN_HELP, collect, []);
+  addFlags(command.optionsGroup('The network:'), network);
+  addFlags(command.optionsGroup('What is printed and recorded:'), shown);
+  return command.addHelpText('after', EXAMPLES);
+}
+
+/**
+ * Flags that conflict with `--leaderless`, each with the reason. `validateKind` checks the
+ * conflicts among the flags in `KIND_FLAGS`.
+ */
+const LEADERLESS_CONFLICTS: Readonly<Record<string, string>> = {
+  prefer: 'a leaderless cluster has no master',
+  keepLinks: 'a leaderless cluster has no single log whose entries could be kept',
+  join: 'a leaderless cluster has fixed members',
+  rejoin: `a leaderless server that has lost its state cannot rejoin: see ${RECOVERY_GUIDE}`,
+};
+
+/** Flags that require another flag, with the error message if that is missing. */
+const REQUIRED_FLAGS: readonly (readonly [flag: string, required: string, message: string])[] = [
+  ['keepLinks', 'store', '--keep-links requires --store'],
+  ['prefer', 'master', '--prefer requires --master: without it there is no master'],
+  ['passive', 'join', '--passive requires --join: the founding servers always vote'],
+];
+
+const NO_REJOIN_MESSAGE =
+  '--rejoin cannot be used with --members or --join, because a server that has lost its state ' +
+  'does not know the current members. Replace the server with client.ts A --replace instead; ' +
+  `see ${RECOVERY_GUIDE}`;
+
+function checkCombinations(flags: OptionValues): void {
+  const isSet = (name: string) => flags[name] !== undefined;
+  for (const [name, reason] of Object.entries(LEADERLESS_CONFLICTS)) {
+    if (!isSet('leaderless') || !isSet(name)) continue;
+    const flag = name === 'keepLinks' ? 'keep-links' : name;
+    throw new UsageError(`--leaderless cannot be used with --${flag}: ${reason}`);
+  }
+  for (const [name, required, message] of REQUIRED_FLAGS) {
+    if (isSet(name) && !isSet(required)) throw new UsageError(message);
+  }
+  if (isSet('rejoin') && (isSet('members') || isSet('join'))) {
+    throw new UsageError(NO_REJOIN_MESSAGE);
+  }
+}
+
+/** Parses the arguments after the program's name. Throws a `UsageError` if they are invalid. */
+export function readServerOptions(args: readonly string[]) {
+  const command = fullServerCommand();
+  const uid = parseServerArguments(command, args);
+  const flags = command.opts();
+  const kind = validateKind(kindWith(({ flag }) => flags[flag] === true));
+  checkCombinations(flags);
+  const parseFlag = <Value>(name: string, parse: (text: string) => Value): Value | null =>
+    flags[name] === undefined ? null : parse(flags[name]);
+
+  const listen = parseFlag('listen', (text) => parseAddressFlag('--listen', text));
+  const joinTarget = parseJoin(uid, flags['join'], listen);
+  const cluster = joinTarget ?? loadCluster(flags['cluster']);
+  const preferred = parseFlag('prefer', parseServerName);
+  const hasMembers = kind.members === true || joinTarget !== null;
+  for (const server of [uid, preferred ?? uid]) {
+    // With `--members`, a server need not be in the cluster file: its saved state has its address.
+    if (!hasMembers) addressOf(cluster, server); // throws if the server is not listed
+  }
+  const isKeyValueStore = kind.store === true || kind.leaderless === true;
+  const { options, unknown } = classifyArguments(command, args);
+  const typedFlags = [...options, ...unknown]; // the latter are like `--state-dir=state` or `-vq`
+  const memberRemedy = hasMembers ? adviceToReplaceMember.bind(null, typedFlags) : null;
+  const plainOptions = parsePlainOptions(uid, cluster, loadSharedKey(flags['keyFile']), flags);
+  return {
+    ...plainOptions,
+    ...kindToOptions(kind),
+    hasJournal: kind.journal === true || isKeyValueStore,
+    keepLinks: parseFlag('keepLinks', (text) =>
+      parseWholeNumber('--keep-links', text, 1, MAX_KEEP_LINKS),
+    ),
+    preferred,
+    hasMembers,
+    // The server to join through: the first one in `joinTarget`.
+    join: [...(joinTarget?.keys() ?? [])][0] ?? null,
+    isPassive: flags['passive'] === true,
+    http: parseHttpOptions(flags, isKeyValueStore, plainOptions.protection),
+    lostStateRemedy: kind.leaderless === true ? adviceToExportKeys : memberRemedy,
+  };
+}
+
+/** Collects the values of a repeatable option. */
+function collect(value: string, previous: readonly string[]): readonly string[] {
+  return [...previous, value];
+}
+
+/**
+ * Parses the value of `--join`. Returns a cluster of two servers: first the member to join through,
+ * and then this server. Returns null if the flag was not given.
+ */
+function parseJoin(uid: Uid, text: string | undefined, listen: Address | null): Cluster | null {
+  if (text === undefined) return null;
+  const [name = '', address] = text.split('=');
+  const peer = normalizeUid(name);
+  if (peer === uid) throw new UsageError(`${uid} cannot join through itself: name another server`);
+  if (!UID.test(peer)) {
+    throw new UsageError(`--join must be like A=10.0.0.1:1234, not ${JSON.stringify(text)}`);
+  }
+  if (listen === null || isWildcardAddress(listen)) {
+    throw new UsageError(
+      '--join needs --listen with an address that the other servers can send to, like ' +
+        '10.0.0.4:1234 (not a wildcard such as 0.0.0.0)',
+    );
+  }
+  return new Map([
+    [peer, parseAddressFlag('the address in --join', address)],
+    [uid, listen],
+  ]);
+}

@@ -1,0 +1,29 @@
+/** Broken on purpose: servers that vote with a state that they cannot trust. */
+
+import { INVARIANT } from '../../trace/checker/invariants/numbers.ts';
+import { FAULT } from '../schedules/fault-names.ts';
+import { BASIC_CLUSTER, defineBugs } from './bug.ts';
+
+const WITH_WIPED_DISKS = {
+  invariants: [
+    INVARIANT.stability,
+    INVARIANT.validity,
+    INVARIANT.oneValuePerId,
+    INVARIANT.correctReplies,
+  ],
+  faults: [FAULT.temporarilyEmptyDisks],
+};
+
+export const STORAGE_ID_BUGS = defineBugs(BASIC_CLUSTER, {
+  'no-storage-ids': {
+    description: 'the votes of a server that has started with an empty disk are counted',
+    ...WITH_WIPED_DISKS,
+    skippedSaveSteps: ['storage ids', 'vouching'],
+  },
+  'no-vouching': {
+    description:
+      'a server votes with an empty disk or a copy, before all peers have vouched for it',
+    ...WITH_WIPED_DISKS,
+    skippedSaveSteps: ['vouching'],
+  },
+});

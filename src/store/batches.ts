@@ -1,0 +1,175 @@
+/**
+ * `Batches`: group commit. One Paxos instance carries many changes, such as client writes.
+ *
+ * Each instance chooses one link. That takes a round trip and a save at each server, however small
+ * the link is. Meanwhile other changes arrive and wait. But a link need not be a single change: it
+ * may be a *batch* of the queued changes, in arrival order, as many as fit into a datagram. The
+ * busier a server is, the more an instance carries. A change that finds the server idle is proposed
+ * alone, at once.
+ *
+ * A busy master yields to the event loop before it proposes, so that requests that have arrived but
+ * are still unread can join the batch. It yields again as long as the queue grows, but it never
+ * waits for a request. A master counts as busy if changes are waiting when a link is chosen, or if
+ * that link was a batch: its clients get their answers together, and tend to return together.
+ *
+ * A replica applies a batch link by link, and deduplicates each link separately: a request that
+ * took effect earlier changes nothing. This layer only creates batches. `links.ts` applies them,
+ * with or without the layer.
+ *
+ * Three rules bound a batch, besides the size of a datagram:
+ *
+ *   1. *A batch is a prefix of the queue, without gaps.* The replicated state records only the id
+ *      of each server's last applied link. When a server finds the id of one of its queued links
+ *      there, it concludes that all links before that one were chosen too. It may have no other
+ *      evidence, if it has caught up from a snapshot. So a batch ends before any link that no
+ *      longer needs to be proposed, such as a duplicate request.
+ *   2. *A batch has at most one request of each client.* A replica remembers only a client's latest
+ *      request and its answer, so a second request would overwrite the first before the first was
+ *      answered.
+ *   3. *A batch has no more links than `MAX_REMEMBERED_CLIENTS`*, for the same reason.
+ */
+
+import { type ClientLink, type Link, type LinkId, parseRequestId } from '../chain.ts';
+import type { Timer } from '../environment.ts';
+import { encodedBytes } from '../fields.ts';
+import type { Constructor, ReplicatedValue } from '../replicated-value.ts';
+import type { UpdateQueue } from '../update-queue.ts';
+import { type BatchLink, isBatch } from './messages/links.ts';
+import { MAX_BATCH_BYTES, MAX_BATCH_LINKS } from './messages/messages.ts';
+
+/** The time after which a master stops yielding. Under many reads, each yield takes long. */
+const MAX_YIELD_MS = 5;
+
+/** Proposes the front of the queue as one link. `Base` must include `UpdateQueue`. */
+export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
+  return class Batches extends Base implements ReplicatedValue {
+    /** A zero-delay timer that lets a master read pending requests before it proposes. */
+    #yieldTimer: Timer | null = null;
+    /** True from when a batch is chosen until the master starts to yield. */
+    #isAfterBatch = false;
+    /** True while the next link is being proposed. */
+    #isProposing = false;
+    /** Whether a batch that this server proposed may still be chosen in the open instance. */
+    #hasProposed = false;
+
+    /** Maximum encoded size of a batch, in bytes. */
+    protected get maxBatchBytes(): number {
+      return MAX_BATCH_BYTES;
+    }
+
+    override stop(): void {
+      this.#yieldTimer?.cancel();
+      super.stop();
+    }
+
+    protected override advanced(link: Link | null): void {
+      this.#hasProposed = false;
+      super.advanced(link);
+      this.#isAfterBatch = link !== null && isBatch(link);
+      if (this.waitingCount > 0) this.#startYielding();
+    }
+
+    protected override enqueue(link: ClientLink): void {
+      if (this.#isAfterBatch) this.#startYielding();
+      super.enqueue(link);
+    }
+
+    #startYielding(): void {
+      this.#isAfterBatch = false;
+      if (!this.isMaster || this.#yieldTimer !== null) return;
+      this.#yieldWhileQueueGrows(0, this.environment.clock.now() + MAX_YIELD_MS);
+    }
+
+    /** Proposes once the queue has stopped growing or fills a batch, or the deadline has passed. */
+    #yieldWhileQueueGrows(lengthBefore: number, deadlineMs: number): void {
+      const { clock } = this.environment;
+      this.#yieldTimer = clock.after(0, () => {
+        const { length } = this.queuedLinks;
+        if (length > lengthBefore && length < MAX_BATCH_LINKS && clock.now() < deadlineMs) {
+          return this.#yieldWhileQueueGrows(length, deadlineMs);
+        }
+        this.#yieldTimer = null;
+        this.pursue();
+      });
+    }
+
+    /** `super` proposes the batch that `nextLink` builds. */
+    protected override lead(): void {
+      // Without a master, clients that retry leave copies of a request in the queues of several
+      // servers. Once the request is chosen, each copy would end a batch (rule 1), so batches would
+      // shrink just when the backlog is longest. So drop the copies first, but not while a batch
+      // may still be chosen: `countDone` must find the last link of that batch in the queue.
+      if (!this.#hasProposed && !this.hasLeases) this.dropUnneeded(MAX_BATCH_LINKS);
+      this.#hasProposed = true;
+      this.#isProposing = true;
+      super.lead();
+      this.#isProposing = false;
+    }
+
+    /**
+     * Returns the link to propose next. Builds a batch only during `lead`, because other callers
+     * only test whether the result is null.
+     */
+    protected override nextLink(): Link | null {
+      const head = super.nextLink();
+      // A link from another layer, such as a lease renewal, has priority and is never batched.
+      if (head === null || !areEqual(head, this.queuedLinks[0])) return head;
+      if (this.#yieldTimer !== null) return null;
+      return this.#isProposing ? this.#batchFrom(head) : head;
+    }
+
+    /** Returns a batch that starts with `head`, or `head` alone if no other link can join it. */
+    #batchFrom(head: Link): Link {
+      const { messenger } = this.environment;
+      for (let maxBytes = this.maxBatchBytes; ; maxBytes /= 2) {
+        const batch = this.collectBatch(maxBytes);
+        if (batch.length < 2) return head;
+        const link: BatchLink = { batch, id: this.newLinkId() };
+        // Some systems have a lower datagram size limit. Then try again with half the size.
+        if (messenger.canCarry?.(link) ?? true) return link;
+      }
+    }
+
+    /** Returns the longest prefix of the queue that fits into `maxBytes` and obeys the rules. */
+    protected collectBatch(maxBytes: number): readonly ClientLink[] {
+      const batch: ClientLink[] = [];
+      const clients = new Set<string>();
+      // The size of the JSON array: its brackets, its links, and a comma after all but the last.
+      let bytes = '[]'.length - ','.length;
+      for (const link of this.queuedLinks.slice(0, MAX_BATCH_LINKS)) {
+        bytes += encodedBytes([link]) - '[]'.length + ','.length;
+        if (bytes > maxBytes || this.reasonToDrop(link) !== null) break;
+        const client = clientOf(link);
+        if (client !== null && clients.has(client)) break;
+        if (client !== null) clients.add(client);
+        batch.push(link);
+      }
+      return batch;
+    }
+
+    /**
+     * Counts the queued links that are already chosen: those up to and including `latestId`, the id
+     * of this server's last applied link. Relies on rules 1 and 3.
+     */
+    protected override countDone(latestId: LinkId): number {
+      return this.queuedLinks.slice(0, MAX_BATCH_LINKS).findIndex(({ id }) => id === latestId) + 1;
+    }
+  };
+}
+
+/**
+ * Tests whether `link` is `queued`, or an unchanged copy that a layer has made. The ids are not
+ * enough: a batch is built from the queue, so it would lose a layer's change.
+ */
+function areEqual(link: Link, queued: ClientLink | undefined): boolean {
+  if (link === queued) return true;
+  if (queued === undefined) return false;
+  const names = Object.keys({ ...link, ...queued });
+  return names.every((name) => Reflect.get(link, name) === Reflect.get(queued, name));
+}
+
+function clientOf(link: ClientLink): string | null {
+  return 'request' in link ? parseRequestId(link.request).client : null;
+}
+
+export type Batches = InstanceType<ReturnType<typeof Batches<Constructor<UpdateQueue>>>>;

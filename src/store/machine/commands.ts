@@ -1,0 +1,419 @@
+/**
+ * The command table of the key-value store, and the code that parses, validates and applies
+ * commands.
+ *
+ * Everything about a command is derived from its entry in `COMMANDS`. Help and error messages show
+ * the command's syntax. Servers refuse the command while a peer's protocol version does not support
+ * it. In leaderless mode, the keys and locks in its syntax determine which commands it conflicts
+ * with (see `epaxos/interference.ts`).
+ *
+ * Never reword the error messages here. If a stored log has an invalid command, the error message
+ * is that command's answer. Answers are stored in the replicated state, so old and new servers
+ * must agree on them. `corrections.ts` adds friendlier explanations, which are not replicated.
+ */
+import type { Keys } from './keys.ts';
+import {
+  INVALID_LOCK_NAME_MESSAGE,
+  INVALID_TOKEN_MESSAGE,
+  isLockName,
+  isToken,
+  type Locks,
+  validateLockDuration,
+} from './locks.ts';
+import { entryBytes } from './memory.ts';
+import { formatResult, KEY_VERSION_PATTERN } from './results.ts';
+import {
+  matchSyntax,
+  parseSafeInteger,
+  type Syntax,
+  splitSyntax,
+  splitWords,
+} from './state-machine.ts';
+import { parseTransactionParts, validateTransaction } from './transactions.ts';
+
+/** The state that commands modify. */
+export interface KeyValueState {
+  readonly keys: Keys;
+  readonly locks: Locks;
+}
+
+/** A command line split into words: the verb, and then its arguments. */
+type Words = readonly string[];
+
+/**
+ * The syntax, preconditions and effect of one command. Its field names are public, through
+ * `COMMANDS`.
+ */
+interface CommandSpec {
+  /**
+   * The syntax. A word in capitals is a placeholder, validated by `PLACEHOLDER_VALIDATORS`. A
+   * placeholder that ends in KEY is a key, and NAME is a lock. A command must not touch any other
+   * key or lock.
+   */
+  readonly form: Syntax;
+  /** Whether the command may end in `if VERSION` or `if-token NAME TOKEN`. */
+  readonly isConditional?: true;
+  /** For a new command, the first `PROTOCOL_VERSION` of `datagrams.ts` that has it. */
+  readonly release?: number;
+  /** Whether the command is internal: servers propose it, and clients cannot. */
+  readonly isOfServers?: true;
+  /**
+   * Whether the command changes the number of held locks. The store limits that number, so in
+   * leaderless mode all such commands conflict with each other.
+   */
+  readonly countsLocks?: true;
+  /** Returns whether the command is allowed even when the store is full. Default: it is not. */
+  readonly needsNoRoom?: (words: Words, state: KeyValueState) => boolean;
+  /** Returns why the command cannot be applied to this state, or null if it can. */
+  readonly checkPrecondition?: (
+    words: Words,
+    state: KeyValueState,
+    instanceNumber: number,
+  ) => string | null;
+  /** Applies the command to the state and returns its result: see `results.ts`. */
+  readonly execute: (words: Words, state: KeyValueState, instanceNumber: number) => string;
+}
+
+const always = () => true;
+
+export const COMMANDS: Readonly<Record<string, CommandSpec>> = {
+  set: {
+    form: 'set KEY VALUE',
+    isConditional: true,
+    needsNoRoom: ([, key = '', value = ''], { keys }) => fitsInPlaceOf(value, keys.get(key)?.value),
+    execute: ([, key = '', value = ''], { keys }, instanceNumber) =>
+      keys.set(key, value, instanceNumber),
+  },
+  delete: {
+    form: 'delete KEY',
+    isConditional: true,
+    needsNoRoom: always,
+    checkPrecondition: ([, key = ''], { keys }) =>
+      keys.get(key) === undefined ? formatResult('noKey') : null,
+    execute: ([, key = ''], { keys }, instanceNumber) => keys.delete(key, instanceNumber),
+  },
+  swap: {
+    form: 'swap KEY OLD NEW',
+    needsNoRoom: ([, , old = '', value = '']) => fitsInPlaceOf(value, old),
+    checkPrecondition: ([, key = '', old], { keys }) => {
+      const current = keys.get(key);
+      if (current === undefined) return formatResult('noKey');
+      return current.value === old ? null : formatResult('otherValue');
+    },
+    execute: ([, key = '', , value = ''], { keys }, instanceNumber) =>
+      keys.set(key, value, instanceNumber),
+  },
+  add: {
+    form: 'add KEY N',
+    checkPrecondition: ([, key = '', amount = ''], { keys }) => {
+      const number = parseSafeInteger(keys.get(key)?.value ?? '0');
+      if (number === null) return formatResult('noNumber');
+      return Number.isSafeInteger(number + Number(amount)) ? null : formatResult('tooLarge');
+    },
+    execute: ([, key = '', amount = ''], { keys }, instanceNumber) => {
+      const sum = Number(keys.get(key)?.value ?? '0') + Number(amount);
+      keys.set(key, `${sum}`, instanceNumber);
+      return formatResult('sum', { sum });
+    },
+  },
+  // A transaction: applies all of the given commands, or none.
+  all: {
+    form: 'all COMMAND…',
+    needsNoRoom: ([, ...partTexts], state) =>
+      estimateGrowthPerChange(partTexts, state).reduce((sum, bytes) => sum + bytes, 0) <= 0,
+    checkPrecondition: ([, ...partTexts], state, instanceNumber) => {
+      for (const [index, { line }] of parseValidParts(partTexts).entries()) {
+        const why = checkPreconditions(parseStoreCommand(line), state, instanceNumber);
+        if (why !== null) return formatResult('part', { part: index + 1, why });
+      }
+      return null;
+    },
+    execute: ([, ...partTexts], state, instanceNumber) => {
+      for (const { line, isChange } of parseValidParts(partTexts))
+        if (isChange) applyCommand(line, state, instanceNumber);
+      return formatResult('done');
+    },
+  },
+  lock: {
+    form: 'lock NAME OWNER MS',
+    countsLocks: true,
+    needsNoRoom: always,
+    execute: ([, name = '', owner = '', ms], { locks }, instanceNumber) =>
+      locks.acquire(name, owner, Number(ms), instanceNumber),
+  },
+  renew: {
+    form: 'renew NAME TOKEN MS',
+    needsNoRoom: always,
+    checkPrecondition: ([, name = '', token], { locks }, instanceNumber) =>
+      locks.checkHeld(name, Number(token), instanceNumber),
+    execute: ([, name = '', , ms], { locks }, instanceNumber) =>
+      locks.renew(name, Number(ms), instanceNumber),
+  },
+  unlock: {
+    form: 'unlock NAME TOKEN',
+    countsLocks: true,
+    needsNoRoom: always,
+    checkPrecondition: ([, name = '', token], { locks }, instanceNumber) =>
+      locks.checkHeld(name, Number(token), instanceNumber),
+    execute: ([, name = ''], { locks }) => locks.release(name),
+  },
+  expire: {
+    // SINCE is the instance in which the lock was acquired or last renewed.
+    form: 'expire NAME SINCE',
+    isOfServers: true,
+    countsLocks: true,
+    needsNoRoom: always,
+    checkPrecondition: ([, name = '', since], { locks }) =>
+      locks.checkCanExpire(name, Number(since)),
+    execute: ([, name = ''], { locks }) => locks.release(name),
+  },
+};
+
+/** Maximum length of a key. Keys are short because people read them, and a reply may list many. */
+export const MAX_KEY_LENGTH = 200;
+
+/**
+ * The error for `add KEY N` if N is not an integer. In the text, "it" is the command. Like all
+ * errors here, this one must not be reworded.
+ */
+const INVALID_AMOUNT_MESSAGE = 'what it adds must be a whole number';
+/** The error for a transaction that does not start with exactly `all` and one space (blank). */
+const INVALID_ALL_PREFIX_MESSAGE =
+  'all comes first, without a blank or quotes, and one blank follows';
+
+/** Matches `none`, `any`, or a comma-separated list of versions. */
+const CONDITION = new RegExp(`^(?:none|any|${KEY_VERSION_PATTERN}(?:,${KEY_VERSION_PATTERN})*)$`);
+
+/** Checks the length of a key in code points, not UTF-16 code units (an emoji takes two units). */
+export function isKey(text: string): boolean {
+  if (text.length <= MAX_KEY_LENGTH) return text !== '';
+  return text.length <= 2 * MAX_KEY_LENGTH && Array.from(text).length <= MAX_KEY_LENGTH;
+}
+
+/** Checks the syntax of a version condition: `17`, `17,18.2`, `none` or `any`. */
+export function isCondition(text: string): boolean {
+  return CONDITION.test(text);
+}
+
+/**
+ * A validator for each placeholder, which returns an error message or null. Placeholders that are
+ * not listed accept any word. Any placeholder that ends in KEY is validated as KEY.
+ */
+const PLACEHOLDER_VALIDATORS: Readonly<Record<string, (word: string) => string | null>> = {
+  KEY: (word) => (isKey(word) ? null : `a key has 1 to ${MAX_KEY_LENGTH} characters`),
+  N: (word) => (parseSafeInteger(word) === null ? INVALID_AMOUNT_MESSAGE : null),
+  VERSION: (word) => (isCondition(word) ? null : 'a version is a number like 17, or none, or any'),
+  NAME: (word) => (isLockName(word) ? null : INVALID_LOCK_NAME_MESSAGE),
+  OWNER: (word) => (isLockName(word) ? null : INVALID_LOCK_NAME_MESSAGE),
+  TOKEN: (word) => (isToken(word) ? null : INVALID_TOKEN_MESSAGE),
+  SINCE: (word) => (isToken(word) ? null : INVALID_TOKEN_MESSAGE),
+  MS: validateLockDuration,
+};
+
+/** The optional suffixes of a conditional command, indexed by their number of words. */
+const CONDITION_SUFFIXES: Readonly<Record<number, string>> = {
+  2: 'if VERSION',
+  3: 'if-token NAME TOKEN',
+};
+
+/** The syntax of everything that clients may send. */
+const CLIENT_SYNTAXES = Object.values(COMMANDS).flatMap((spec) =>
+  spec.isOfServers ? [] : listSyntaxes(spec),
+);
+
+function listSyntaxes({ form, isConditional }: CommandSpec): readonly Syntax[] {
+  return isConditional
+    ? [form, ...Object.values(CONDITION_SUFFIXES).map((suffix) => `${form} ${suffix}`)]
+    : [form];
+}
+
+/** A parsed command. */
+interface Command {
+  /** The command's row in the table `COMMANDS`. */
+  readonly row: CommandSpec;
+  readonly words: Words;
+}
+
+function findSpec(verb = ''): CommandSpec | undefined {
+  return Object.hasOwn(COMMANDS, verb) ? COMMANDS[verb] : undefined;
+}
+
+/**
+ * Parses a line into a command, or returns an error message in `why`. Set `isChosen` for a line
+ * from the chain, which may also be an internal command.
+ */
+export function parseStoreCommand(
+  line: string,
+  isChosen = false,
+): Command | { readonly why: string } {
+  const chosenSpec = isChosen ? findSpec(line.slice(0, line.indexOf(' '))) : undefined;
+  const syntaxes = chosenSpec?.isOfServers ? [chosenSpec.form] : CLIENT_SYNTAXES;
+  const match = matchSyntax(line, syntaxes);
+  if ('why' in match) return match;
+  const { words } = match;
+  const spec = findSpec(words[0]) as CommandSpec;
+  const why = validateArguments(spec, words, line);
+  return why === null ? { row: spec, words } : { why };
+}
+
+function parseChosenCommand(line: string): ReturnType<typeof parseStoreCommand> {
+  return parseStoreCommand(line, true);
+}
+
+function countWords(syntax: Syntax): number {
+  return splitSyntax(syntax).length;
+}
+
+/** Validates the arguments of a line that matches this syntax. Returns an error message or null. */
+function validateArguments({ form }: CommandSpec, words: Words, line: string): string | null {
+  if (words[0] === 'all') {
+    // Stored logs record this refusal as a command's result, so it cannot change.
+    if (!line.startsWith('all ')) return INVALID_ALL_PREFIX_MESSAGE;
+    return validateTransaction(parseTransactionParts(words.slice(1)), validateCommand);
+  }
+  const suffix = CONDITION_SUFFIXES[words.length - countWords(form)];
+  const names = splitSyntax(suffix === undefined ? form : `${form} ${suffix}`);
+  for (const [index, name] of names.entries()) {
+    const check = PLACEHOLDER_VALIDATORS[name.endsWith('KEY') ? 'KEY' : name];
+    const why = check?.(words[index] ?? '') ?? null;
+    if (why !== null) return why;
+  }
+  return null;
+}
+
+/** Validates a client's command. Returns an error message or null. */
+export function validateCommand(line: string): string | null {
+  const command = parseStoreCommand(line);
+  return 'why' in command ? command.why : null;
+}
+
+/** Returns whether a line is a command that this release or an earlier one can have proposed. */
+export function isKnownCommand(line: string): boolean {
+  const command = parseChosenCommand(line);
+  return !('why' in command) || command.why === INVALID_ALL_PREFIX_MESSAGE;
+}
+
+/** Applies a chosen command and returns its result. */
+export function applyCommand(line: string, state: KeyValueState, instanceNumber: number): string {
+  const command = parseChosenCommand(line);
+  const why = checkPreconditions(command, state, instanceNumber);
+  if (why !== null || 'why' in command) return why ?? '';
+  const { row, words } = command;
+  return row.execute(words, state, instanceNumber);
+}
+
+/** Returns the failure result if the command is invalid or a precondition fails; otherwise null. */
+function checkPreconditions(
+  command: ReturnType<typeof parseStoreCommand>,
+  state: KeyValueState,
+  instanceNumber: number,
+): string | null {
+  if ('why' in command) return command.why;
+  const { row, words } = command;
+  const suffix = row.isConditional ? words.slice(countWords(row.form)) : [];
+  const why = suffix.length === 0 ? null : checkCondition(suffix, words, state, instanceNumber);
+  return why ?? row.checkPrecondition?.(words, state, instanceNumber) ?? null;
+}
+
+/** Evaluates the `if` or `if-token` suffix. Returns the failure result, or null if it holds. */
+function checkCondition(
+  [kind, operand = '', token = '']: Words,
+  [, key = '']: Words,
+  { keys, locks }: KeyValueState,
+  instanceNumber: number,
+): string | null {
+  if (kind === 'if-token') return locks.checkHeld(operand, Number(token), instanceNumber);
+  const current = keys.get(key);
+  if (current === undefined) return operand === 'none' ? null : formatResult('noKey');
+  if (operand === 'any' || operand.split(',').includes(current.version)) return null;
+  return formatResult('changed', { version: current.version });
+}
+
+/** Returns whether a command is allowed even when the store is full. */
+export function isAllowedWhenFull(line: string, state: KeyValueState): boolean {
+  const command = parseChosenCommand(line);
+  if ('why' in command) return false;
+  const { row, words } = command;
+  return row.needsNoRoom?.(words, state) === true;
+}
+
+/**
+ * Estimates the bytes that a command adds to this state. The estimate does not subtract memory that
+ * a transaction frees, because an earlier command may free the same memory first. So several
+ * commands together add at most the sum of their estimates.
+ */
+export function estimateGrowth(line: string, state: KeyValueState): number {
+  const command = parseChosenCommand(line);
+  if ('why' in command) return 0;
+  const { row, words } = command;
+  // A `set` is counted exactly, so that the exported keys of a full store fit another one.
+  if (words[0] === 'set') return Math.max(0, growthOfChange(words, state));
+  if (words[0] !== 'all') return row.needsNoRoom?.(words, state) ? 0 : entryBytes(line);
+  return estimateGrowthPerChange(words.slice(1), state).reduce(
+    (sum, bytes) => sum + Math.max(0, bytes),
+    0,
+  );
+}
+
+/** Returns the bytes that each change of a transaction adds; negative if it frees some. */
+function estimateGrowthPerChange(partTexts: Words, state: KeyValueState): readonly number[] {
+  const changes = parseValidParts(partTexts).filter(({ isChange }) => isChange);
+  return changes.map(({ line }) => growthOfChange(splitWords(line) ?? [], state));
+}
+
+/** Returns the bytes that a `set` or a `delete` adds; negative if it frees some. */
+function growthOfChange([verb, key = '', value = '']: Words, { keys }: KeyValueState): number {
+  const current = keys.get(key);
+  const oldBytes = current === undefined ? 0 : entryBytes(key, current.value);
+  return (verb === 'set' ? entryBytes(key, value) : 0) - oldBytes;
+}
+
+/** Returns whether `value` takes no more memory than the existing value that it replaces. */
+function fitsInPlaceOf(value: string, current: string | undefined): boolean {
+  return current !== undefined && entryBytes(value) <= entryBytes(current);
+}
+
+/** Returns the first protocol version that supports a command. */
+export function requiredRelease(line: string): number {
+  return findSpec(splitWords(line)?.[0])?.release ?? 1;
+}
+
+/** Parses the parts of a transaction, skipping invalid ones. */
+function parseValidParts(partTexts: Words) {
+  return parseTransactionParts(partTexts).filter((part) => part !== null);
+}
+
+/** The conflict key shared by all commands that change the number of held locks. */
+const LOCK_COUNT_CONFLICT_KEY = 'locks';
+/** The conflict key shared by all unknown commands, such as those of other state machines. */
+const UNKNOWN_COMMAND_CONFLICT_KEY = 'other';
+
+/**
+ * Returns the conflict keys of a command: one string for each key and lock that it touches. In
+ * leaderless mode, commands that share a conflict key must be ordered. Stored instances depend on
+ * the result, so it must never change.
+ */
+export function commandConflictKeys(line: string): readonly string[] {
+  const words = splitWords(line) ?? [];
+  const spec = findSpec(words[0]);
+  if (spec === undefined) return [UNKNOWN_COMMAND_CONFLICT_KEY];
+  if (words[0] === 'all')
+    return parseValidParts(words.slice(1)).flatMap((part) => commandConflictKeys(part.line));
+  const conflictKeys = argumentConflictKeys(spec.form, words);
+  if (spec.countsLocks) conflictKeys.push(LOCK_COUNT_CONFLICT_KEY);
+  // Look for `if-token NAME TOKEN` at the end of every command, even one that takes no condition.
+  const [condition, lock] = words.slice(-3);
+  if (condition === 'if-token') conflictKeys.push(`lock ${lock}`);
+  return conflictKeys;
+}
+
+/**
+ * Returns the conflict keys for the arguments of a command or query: KEY is a key, and NAME is a
+ * lock.
+ */
+export function argumentConflictKeys(syntax: Syntax, words: Words): string[] {
+  return syntax.split(' ').flatMap((name, index) => {
+    if (name.endsWith('KEY')) return [`key ${words[index]}`];
+    return name === 'NAME' ? [`lock ${words[index]}`] : [];
+  });
+}

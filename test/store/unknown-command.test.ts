@@ -1,0 +1,86 @@
+/** Tests a store that meets a command of a later release. */
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import type { ClientLink } from '../../src/chain.ts';
+import { LeaderlessReplica } from '../../src/epaxos/replicas.ts';
+import { rescueLeaderlessKeys } from '../../src/epaxos/rescue.ts';
+import type { PeerMessage } from '../../src/messages.ts';
+import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
+import { StoreReplica } from '../../src/store/replicas.ts';
+import { UpgradeNeededError } from '../../src/validation/format-version.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
+
+const UIDS = ['A', 'B', 'C'];
+const NEW_COMMANDS = ['rename a b', 'set a 2 until 17', 'all "set a 2" "rename a b"'];
+
+function start(Replica: ReplicaClass, saved: ReplicaHarness['saved'] = null): ReplicaHarness {
+  const server = new ReplicaHarness(Replica, UIDS, saved);
+  server.replica.start();
+  return server;
+}
+
+function asLinks(update: string, first: number): PeerMessage {
+  const links = [{ update, id: `B-0123abcd-${first}` }];
+  return { type: 'links', instanceNumber: first + 1, first, links };
+}
+
+/** Returns the commit of a command in B's instance with this count, from 1 on. */
+function asCommit(update: string, count: number) {
+  const id = `B-0123abcd-${count}`;
+  const link = { placed: { update, id }, after: [], id };
+  return { type: 'commit', instanceNumber: 3 * count - 1, link } as const;
+}
+
+for (const [Replica, asChosen] of [
+  [StoreReplica, asLinks],
+  [LeaderlessReplica, asCommit],
+] as const) {
+  suite(Replica.name, () => {
+    test('stops at an unknown chosen command, and again after a restart', () => {
+      for (const command of NEW_COMMANDS) {
+        const server = start(Replica);
+        server.replica.receive('B', asChosen('set a 1', 1));
+        server.wait(500);
+        const { saved } = server;
+        for (const { replica } of [server, start(Replica, saved)]) {
+          assert.throws(() => replica.receive('B', asChosen(command, 2)), UpgradeNeededError);
+        }
+        assert.equal(server.saved, saved);
+      }
+    });
+
+    test('replays a stored log in which an unknown command has failed', () => {
+      class EarlierReplica extends (Replica as typeof StoreReplica) {
+        protected override checkApplicable(): void {}
+      }
+      const earlier = start(EarlierReplica);
+      for (const [index, command] of ['rename a b', 'set a 1'].entries()) {
+        earlier.replica.receive('B', asChosen(command, index + 1));
+      }
+      earlier.wait(500);
+      assert.equal(start(Replica, earlier.saved).replica.digest, earlier.replica.digest);
+      if (Replica !== LeaderlessReplica) return;
+      assert.deepEqual([...rescueLeaderlessKeys([earlier.saved]).commands], ['set a 1']);
+    });
+  });
+}
+
+test('a leaderless server does not pre-accept an unknown command', () => {
+  const server = start(LeaderlessReplica);
+  const preAccept = { ...asCommit('rename a b', 1), type: 'pre_accept' } as const;
+  assert.throws(() => server.replica.receive('B', preAccept), UpgradeNeededError);
+  assert.ok(!server.sent.some(({ type }) => type === 'pre_accepted'));
+});
+
+test('a store refuses a command that a layer has made invalid, and keeps running', () => {
+  class Shouting extends StoreReplica {
+    protected override enqueue(link: ClientLink): void {
+      super.enqueue('update' in link ? { ...link, update: link.update.toUpperCase() } : link);
+    }
+  }
+  const server = new ReplicaHarness(Shouting, ['A']);
+  server.replica.start();
+  const requestId = '00000000000000aa-1-1';
+  server.replica.receiveFromClient('client', { type: 'request', requestId, value: 'set a b' });
+  assert.deepEqual([server.replies.at(-1)?.type, server.replica.instanceNumber], ['refused', 1]);
+});

@@ -1,0 +1,117 @@
+/**
+ * Writes the files that this checkout's servers and nodes store to `test/stored-data/VERSION/`:
+ *
+ *   node --import tsx test/tools/record-release.ts
+ *
+ * The tests in that folder expect the values that are written here.
+ */
+import assert from 'node:assert/strict';
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { listFiles } from '../../src/io/cli/list-files.ts';
+import { removeTree } from '../../src/io/cli/remove-tree.ts';
+import { freePort, freePorts } from '../../src/io/processes/free-port.ts';
+import { startNode } from '../../src/library/exports/index.ts';
+import { Cluster, client, Program, run } from '../support/processes.ts';
+import { readSourceFile } from '../support/sources.ts';
+import { storedData } from '../support/stored-data.ts';
+
+const STATE_FILE = /\.(?:ids|journal|json|mark)$/;
+const VALUES = ['hello', 'grüße'];
+const COMMANDS = [
+  'set "a key" "ein Wort mit ü"',
+  'set n 3',
+  'set k 1',
+  'set k 2',
+  'delete k',
+  'add n 4',
+];
+
+const { version } = JSON.parse(readSourceFile('package.json'));
+const FOLDER = storedData(version.replace(/\.\d+$/, ''));
+const createTemporaryDirectory = () => mkdtempSync(join(tmpdir(), 'paxos-'));
+
+/** Copies the servers' files, and shortens the filler at the end of a journal. */
+function keepState(directory: string, name: string): void {
+  mkdirSync(join(FOLDER, name), { recursive: true });
+  for (const file of listFiles(directory, '').filter((file) => STATE_FILE.test(file))) {
+    const text = readFileSync(join(directory, file), 'utf8');
+    writeFileSync(join(FOLDER, name, file), text.replace(/(\t{1024})\t+$/, '$1'));
+  }
+  console.log(`wrote ${name}/`);
+}
+
+async function createCluster(uids: readonly string[], flags: readonly string[]): Promise<Cluster> {
+  const ports = await freePorts(uids.length);
+  const portOf = new Map(uids.map((uid, index) => [uid, ports[index] ?? 0]));
+  return new Cluster(createTemporaryDirectory(), portOf, flags);
+}
+
+async function ask(cluster: Cluster, ...args: readonly string[]): Promise<void> {
+  const { code, stderr } = await client(cluster, 'A', ...args);
+  assert.equal(code, 0, stderr);
+}
+
+/** Runs three servers, and keeps their states. With `--members`, removes C and keeps the traces. */
+async function recordServers(name: string, flags: string[], values: string[]): Promise<void> {
+  const cluster = await createCluster(['A', 'B', 'C'], flags);
+  const changesMembers = flags.includes('--members');
+  try {
+    await cluster.start();
+    for (const value of values) await ask(cluster, value, '--wait');
+    if (changesMembers) await ask(cluster, '--remove', 'C');
+    for (const { uid, traceFile } of cluster.servers) {
+      await cluster.server(uid).interrupt();
+      if (changesMembers) copyFileSync(traceFile, join(FOLDER, `${uid}.ndjson`));
+    }
+    keepState(cluster.stateDirectory, name);
+  } finally {
+    await cluster.remove();
+  }
+}
+
+async function recordSmallServer(): Promise<void> {
+  const cluster = await createCluster(['A'], []);
+  const args = ['A', '--cluster', cluster.clusterFile, '--state-dir', cluster.stateDirectory];
+  const server = new Program('src/programs/small-server/server.ts', args);
+  try {
+    await server.waitForOutput(/start: /);
+    for (const [index, value] of VALUES.entries()) {
+      await cluster.propose('A', value);
+      await server.waitForOutput(new RegExp(`saved #${index + 2}:`));
+    }
+    keepState(cluster.stateDirectory, 'small');
+  } finally {
+    await cluster.remove();
+  }
+}
+
+async function recordNode(): Promise<void> {
+  const stateDirectory = createTemporaryDirectory();
+  const node = await startNode<{ seats: string[] }, string, number>({
+    uid: 'A',
+    cluster: { A: `127.0.0.1:${await freePort()}` },
+    stateDirectory,
+    machine: {
+      name: 'flight',
+      initial: { seats: [] },
+      apply: ({ seats }, name) => ({ state: { seats: [...seats, name] }, result: seats.length }),
+    },
+  });
+  for (const name of ['plum', 'pear']) await node.propose(name);
+  await node.close();
+  keepState(stateDirectory, 'node');
+  removeTree(stateDirectory);
+}
+
+await recordServers('plain', [], VALUES);
+await recordServers('journal', ['--journal'], VALUES);
+await recordServers('leaderless', ['--leaderless'], COMMANDS);
+await recordServers('store', ['--store', '--members'], [...COMMANDS, 'lock job alice 3600000']);
+await recordSmallServer();
+await recordNode();
+const runs = await run('test/tools/record-runs.ts');
+assert.equal(runs.code, 0, runs.stderr);
+writeFileSync(join(FOLDER, 'shared-runs.ndjson'), runs.stdout);
+console.log(`The files are in ${FOLDER}.`);
