@@ -42,6 +42,11 @@ export function isReply(message: Message): message is Reply {
   return Object.hasOwn(MESSAGE_SCHEMAS.reply, message.type);
 }
 
+/** Whether a message of this type goes from a client to a server, or back. */
+export function isForClients(type: string): boolean {
+  return Object.hasOwn(MESSAGE_SCHEMAS.client, type) || Object.hasOwn(MESSAGE_SCHEMAS.reply, type);
+}
+
 /**
  * The field `protocolVersion` of a message between servers, which defaults to 1. It increases when
  * servers gain commands that older ones cannot execute.
@@ -184,7 +189,7 @@ function withoutUnknownFields(fields: DatagramFields, schema: Fields): DatagramF
   return known;
 }
 
-function schemaOf(type: string): Fields | undefined {
+export function schemaOf(type: string): Fields | undefined {
   const tables: readonly Record<string, Fields>[] = Object.values(MESSAGE_SCHEMAS);
   return tables.find((table) => Object.hasOwn(table, type))?.[type];
 }

@@ -4,9 +4,9 @@
  */
 
 import type { Uid } from '../composable-paxos.ts';
-import { validateMessage } from '../datagrams.ts';
+import { schemaOf, validateMessage } from '../datagrams.ts';
 import { digestOf } from '../digest.ts';
-import { isCount, isDigest, isLargePositiveInteger } from '../fields.ts';
+import { isCount, isDigest, isLargePositiveInteger, isProposalId } from '../fields.ts';
 import { MESSAGE_SCHEMAS, type Message, type PeerMessage, type Reply } from '../messages.ts';
 import {
   ACCEPTOR_FIELDS,
@@ -17,20 +17,42 @@ import {
   START_FIELDS,
 } from '../replica-events.ts';
 import type { ServerState } from '../state.ts';
-import { withDescription } from '../validation/mismatch.ts';
+import { withDescription, withExpectedText } from '../validation/mismatch.ts';
 import {
   isListOf,
   isOneOf,
+  isRecord,
   isUid,
   type KnownServers,
+  orMissing,
   orNull,
   type Shape,
+  validateKnownFields,
 } from '../validation/shapes.ts';
 
-/** Creates a validator that accepts any message whose type is in one of these schema tables. */
+/** The fields that the tools read in a message whose layer they do not know. */
+const OWN_MESSAGE_FIELDS = {
+  // The tools look a type up in plain objects, so it must not be a name like `toString`.
+  type: withExpectedText(
+    'a word like "prepare"',
+    (type: unknown) => typeof type === 'string' && /^[\w-]{1,64}$/.test(type) && !(type in {}),
+  ),
+  instanceNumber: isLargePositiveInteger,
+  proposalId: orMissing(isProposalId),
+};
+
+/**
+ * Creates a validator that accepts any message whose type is in one of these schema tables. Between
+ * servers it also accepts an unknown type, because a reader's layer may have defined it.
+ */
 const isMessageOf = <M extends Message>(...tables: readonly object[]): Shape<M> => {
-  const validate = (value: unknown, uids: KnownServers) =>
-    validateMessage(value, tables.flatMap(Object.keys), uids);
+  const isBetweenServers = tables.includes(MESSAGE_SCHEMAS.peer);
+  const validate = (value: unknown, uids: KnownServers) => {
+    if (!isBetweenServers || !isRecord(value) || schemaOf(`${value['type']}`) !== undefined)
+      return validateMessage(value, tables.flatMap(Object.keys), uids);
+    const problem = validateKnownFields(value, OWN_MESSAGE_FIELDS, uids);
+    return problem === null ? null : `message: ${problem}`;
+  };
   return withDescription(
     (value: unknown, uids: KnownServers): value is M => validate(value, uids) === null,
     {

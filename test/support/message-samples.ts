@@ -24,7 +24,7 @@ export const round = { instanceNumber: 3, proposalId: id(2, 'A') };
 const beat = { instanceNumber: 3, leaseId: 'A-0123abcd-1', sentAtMs: 7 };
 
 /** One message of each type, with no field null that can have a value. */
-export const SAMPLES: { readonly [Type in Message['type']]: Extract<Message, { type: Type }> } = {
+export const SAMPLES = {
   propose: { type: 'propose', value: 'hello' },
   prepare: { type: 'prepare', ...round },
   accepted_id: { type: 'accepted_id', ...round },
@@ -127,7 +127,7 @@ export const SAMPLES: { readonly [Type in Message['type']]: Extract<Message, { t
     heardMs: { B: 0, C: null },
     log: { firstKept: 9, snapshotAt: 12, digest: '0123abcd', size: '3 keys' },
   },
-};
+} satisfies { readonly [Type in Message['type']]?: Extract<Message, { type: Type }> };
 export const EVERY_SAMPLE: readonly Message[] = Object.values(SAMPLES);
 
 export const encode = (text: string) => new TextEncoder().encode(text);

@@ -9,6 +9,7 @@ import type { Promised } from '../../messages.ts';
 import { isImplausibleReason, isLeaseOrVoteReason } from '../../reasons.ts';
 import { formatFailure } from '../event-text.ts';
 import type { EventOf, TraceEvent } from '../events.ts';
+import { hasNoText } from '../message-text.ts';
 import { answerText } from '../store-text.ts';
 import { formatId, type LineText } from '../text-providers.ts';
 import type { Turn } from './turns.ts';
@@ -171,6 +172,7 @@ function captionSend(
   { server, message }: EventOf<'send'>,
   turn: readonly TraceEvent[],
 ): Caption | null {
+  if (hasNoText(message)) return plain(`sends ${message.type}`); // the legend lacks its arrow
   if (message.type !== 'accept') return null;
   const { instanceNumber, proposalId, proposalValue } = message;
   const isSameInstance = (other: TraceEvent) =>

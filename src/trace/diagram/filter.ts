@@ -1,5 +1,7 @@
 /** Filters a space-time diagram: hides kinds of arrows, or single servers. */
+
 import type { Uid } from '../../composable-paxos.ts';
+import { isForClients } from '../../datagrams.ts';
 import type { PeerMessage } from '../../messages.ts';
 import type { Arrow, Diagram } from './diagram.ts';
 
@@ -14,8 +16,8 @@ export const ARROW_KINDS = [
 ] as const;
 export type ArrowKind = (typeof ARROW_KINDS)[number];
 
-/** The group of each message between servers. The compiler requires an entry for every type. */
-const KINDS: Readonly<Record<PeerMessage['type'], ArrowKind>> = {
+/** The group of each message between servers. */
+const KINDS: { readonly [Type in PeerMessage['type']]?: ArrowKind } = {
   prepare: 'phase 1',
   promise: 'phase 1',
   pre_accept: 'phase 1',
@@ -50,14 +52,14 @@ const KINDS: Readonly<Record<PeerMessage['type'], ArrowKind>> = {
 };
 const KIND_BY_TYPE: ReadonlyMap<string, ArrowKind> = new Map(Object.entries(KINDS));
 
-/** Returns the group of a message type. Types that are not in `KINDS` are client messages. */
-export function arrowKindOf(type: Arrow['type']): ArrowKind {
-  return KIND_BY_TYPE.get(type) ?? 'clients';
+/** Returns the group of a message type. A reader's own message is `other`, and always shown. */
+export function arrowKindOf(type: Arrow['type']): ArrowKind | 'other' {
+  return KIND_BY_TYPE.get(type) ?? (isForClients(type) ? 'clients' : 'other');
 }
 
 /** The kinds of arrows and the servers to hide. */
 export interface DiagramFilter {
-  readonly kinds: ReadonlySet<ArrowKind>;
+  readonly kinds: ReadonlySet<ArrowKind | 'other'>;
   readonly servers: ReadonlySet<Uid>;
 }
 
