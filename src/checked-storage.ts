@@ -23,6 +23,8 @@ interface Owner {
 
 /** Wraps the storage of one replica. A save checks only what has changed since the last one. */
 export class CheckedStorage implements Storage {
+  /** Whether no state has been loaded or saved yet. */
+  isEmpty = true;
   readonly #storage: Storage;
   readonly #owner: Owner;
   readonly #schema: Fields = { ...CHAIN_SCHEMA, ...STATE_SCHEMA };
@@ -42,7 +44,9 @@ export class CheckedStorage implements Storage {
       throw new RangeError(`server ${uid} is not in its own list of servers: add it`);
     }
     this.#knownServers = knownServers;
-    return this.#storage.load();
+    const stored = this.#storage.load();
+    this.isEmpty = stored === null;
+    return stored;
   }
 
   /** Also freezes `kept`: neither this check nor a journal would notice a later mutation. */
@@ -55,6 +59,7 @@ export class CheckedStorage implements Storage {
       throw error;
     }
     this.#lastState = state;
+    this.isEmpty = false;
     this.#failure = null;
   }
 

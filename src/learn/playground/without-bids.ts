@@ -1,12 +1,11 @@
 /** `WithoutBids`: the layer with which servers replay a run of version 1.8 or earlier. */
 import type { ReplicaClass } from '../../simulator/world/machine.ts';
 
-/** Starts each round with a plain prepare. Servers with leases do not bid anyway. */
+/** Turns off the bids of `BackoffResolution`, so that each round starts with a plain prepare. */
 export function WithoutBids(Base: ReplicaClass): ReplicaClass {
   return class WithoutBids extends Base {
-    protected override drive(): void {
-      if (this.hasLeases) super.drive();
-      else this.prepare();
+    protected get placesBids(): boolean {
+      return false;
     }
   };
 }
