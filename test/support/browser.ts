@@ -1,4 +1,9 @@
-/** Helpers for browser tests. They use Chromium or Chrome, at `$CHROMIUM` or in a usual place. */
+/**
+ * Helpers for browser tests. They use Chromium or Chrome, at `$CHROMIUM` or in a usual place.
+ *
+ * In the playground and in diagrams, wait for a selector or a URL. Their content security policy
+ * makes `waitForFunction` throw if it is given a string that is not true at once.
+ */
 import assert from 'node:assert/strict';
 import { existsSync, statSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';

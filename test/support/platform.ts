@@ -4,7 +4,15 @@
  *     test('the server exits with 0 after Ctrl-C', NEEDS_SIGNALS, async (t) => { … });
  *
  * Skip only the test that needs the feature. If only one of its assertions does, move that
- * assertion into a test of its own.
+ * assertion into a test of its own. Do not skip a test for a difference that you can avoid:
+ *
+ *   - Split and join paths with `node:path`, and put none into a regular expression.
+ *   - Take error numbers from `getSystemErrorMap`.
+ *   - Use `temporaryDirectory` for `mkdtempSync`, `listFiles` for `readdirSync`, `spawnGroup` for a
+ *     detached `spawn`, and `sendBytes` for a long datagram.
+ *
+ * Wine lacks the junction with which the test runner links `node_modules` into its temporary
+ * directory. To test there, mount `node_modules` above that directory.
  */
 import { existsSync } from 'node:fs';
 import type { TestOptions } from 'node:test';

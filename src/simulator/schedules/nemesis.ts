@@ -3,7 +3,8 @@
  * comes from Jepsen.) `HANDLERS` has a row for each action: its story command, how it begins, and
  * how it ends.
  *
- * To add a fault, follow "Add a fault to the simulator" in `.github/CONTRIBUTING.adoc`.
+ * To add a fault, name it in `fault-names.ts`, give its action a type in `actions.ts`, generate it
+ * in `faults.ts`, and execute it here. The report, the playground and `--faults` then have it.
  */
 
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
