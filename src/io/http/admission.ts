@@ -36,10 +36,11 @@ export function authenticateRequest(
   const [, clientToken = ''] = /^Bearer +([!-~]+)$/i.exec(authorization) ?? [];
   if (timingSafeEqual(sha256(clientToken), sha256(token))) return;
   const error = authorization === '' ? '' : ', error="invalid_token"';
+  const problem = authorization === '' ? 'a token is needed' : 'the token is wrong';
   const headers = { 'www-authenticate': `Bearer realm="paxos"${error}` };
   throw new HttpError(
     401,
-    "a token is needed: send this server's token in the header Authorization: Bearer TOKEN",
+    `${problem}: send this server's token in the header Authorization: Bearer TOKEN`,
     { headers },
   );
 }

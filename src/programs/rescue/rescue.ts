@@ -90,7 +90,7 @@ const STATE_FILE_NAME = /^([A-Z][0-9]*)\.(?:json|journal)$/;
 
 await runProgram(async (args) => {
   const command = new Command('rescue')
-    .description('Builds a new cluster from the remaining disks after a quorum is lost.')
+    .description('Builds a new cluster from a backup or the remaining disks, or exports its keys.')
     .argument('<files...>', 'state files of servers, or directories that contain them')
     .option('--to <FILE>', 'write a state for each server of this cluster file')
     .option('--state-dir <DIR>', 'with --to: where to write them', 'new-state')

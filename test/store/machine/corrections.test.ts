@@ -23,11 +23,19 @@ test('a command with too many words gets the valid forms, and no corrected line'
     'set color dark blue',
     `set text ${'word '.repeat(5_000)}`,
   ]) {
-    const expected = `${SET_FORMS}; a key or value with spaces needs double quotes`;
-    assert.equal(refusalOf('command', line), expected);
+    const expected =
+      'quote a key or value with spaces; for two conditions, use a transaction with all';
+    assert.equal(refusalOf('command', line), `${SET_FORMS}; ${expected}`);
   }
   assert.equal(refusalOf('command', 'set color'), SET_FORMS);
-  assert.match(refusalOf('query', 'get my color'), /^it must be: get KEY; .* double quotes$/);
+  assert.match(refusalOf('query', 'get my color'), /^it must be: get KEY; quote a key/);
+});
+
+test('a malformed transaction gets the forms of its parts', () => {
+  for (const line of ['all "set a 1" "held job"', 'all set a 1', 'all "get a"', 'held job 14']) {
+    assert.match(refusalOf('command', line), /^a transaction must be .*"held NAME TOKEN"/, line);
+  }
+  assert.match(refusalOf('command', 'all "set a 1" "set a 2"'), /^part 2: an earlier part/);
 });
 
 test('an unknown verb gets the list of verbs', () => {
