@@ -12,7 +12,7 @@ const MAX_PROBED_USES = 100;
  *
  * JavaScript does not tell the mode of a function, but V8 tells that of a running one. So this
  * calls `apply` with the initial state and an empty command, and ends the call with an exception
- * when code in the file of `apply` uses one of them.
+ * when `apply` itself uses one of them. A class in the same file is strict, and proves nothing.
  */
 export function isKnownAsStrict({ apply, initial, version }: MachineDefinition): boolean {
   let verdict: boolean | null = null;
@@ -26,7 +26,8 @@ export function isKnownAsStrict({ apply, initial, version }: MachineDefinition):
     // V8 reveals the function of a stack frame only outside strict mode.
     if (user === undefined || user.getFunction() !== undefined || uses > MAX_PROBED_USES)
       verdict = false;
-    else if (user.getFileName() === own?.getFileName()) verdict = true;
+    else if (user.getFileName() === own?.getFileName() && user.getPosition() === own?.getPosition())
+      verdict = true;
     else return Reflect.get(target, key);
     throw new Error('this call of machine.apply has only tested for strict mode');
   };

@@ -113,3 +113,11 @@ test('isKnownAsStrict is true only if both apply and its helper in another file 
     }
   }
 });
+
+test('isKnownAsStrict is false if only a class that apply uses is strict', () => {
+  const apply = runInThisContext(`{
+    class Add { constructor(command) { this.n = command.n; } }
+    (state, command) => { const { n } = new Add(command); state.count += n; return { state }; };
+  }`);
+  assert.equal(isKnownAsStrict(defineMachine({ initial: { count: 0 }, apply })), false);
+});
