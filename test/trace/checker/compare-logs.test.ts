@@ -14,7 +14,7 @@ import { run as runSchedule } from '../../../src/simulator/run.ts';
 import { generateSchedule } from '../../../src/simulator/schedules/schedule.ts';
 import { type SnapshotSource, SnapshotWriter } from '../../../src/store/log/snapshot.ts';
 import { MAX_PART_BYTES } from '../../../src/store/messages/messages.ts';
-import { StoreReplica } from '../../../src/store/replicas.ts';
+import { MembersStoreReplica, StoreReplica } from '../../../src/store/replicas.ts';
 import { compareLogs, TracedLog } from '../../../src/trace/checker/compare-logs.ts';
 import type { TraceEvent } from '../../../src/trace/events.ts';
 import { run, temporaryDirectory } from '../../support/processes.ts';
@@ -201,3 +201,19 @@ function snapshotAfter(saved: { readonly kept?: unknown }): unknown {
   const { replica } = restored as unknown as { replica: { takeSnapshot(): SnapshotSource } };
   return new SnapshotWriter(replica.takeSnapshot(), MAX_PART_BYTES).write(Number.POSITIVE_INFINITY);
 }
+
+test('the state files of stores whose members have changed can be compared', (t) => {
+  const directory = temporaryDirectory(t);
+  const used = [...UIDS, 'D'];
+  const member = (uid: string) => [uid, { address: `${uid}:1`, role: 'voting' }] as const;
+  const members = Object.fromEntries(used.map(member));
+  const change = { members, used, of: 0, by: '0123456789abcdef-1-1', id: 'C-0123abcd-1' };
+  for (const uids of [UIDS, ['B', 'A', 'C']]) {
+    const server = new ReplicaHarness(MembersStoreReplica, uids);
+    server.replica.start();
+    server.replica.receive('C', { type: 'links', instanceNumber: 2, first: 1, links: [change] });
+    server.wait(200);
+    new JsonStateFile(directory, server.replica.uid).save(server.saved ?? assert.fail());
+  }
+  assert.match(compareLogFiles([directory]).sentence, /^A, B have the same log/);
+});
