@@ -10,7 +10,7 @@ import { CHAIN_SCHEMA, STATE_SCHEMA, validateStateFields } from './fields.ts';
 import type { ServerState } from './state.ts';
 import { isError, isPromise } from './validation/built-ins.ts';
 import { freezeInPlace } from './validation/json-data.ts';
-import type { Fields, KnownServers } from './validation/shapes.ts';
+import { type Fields, isRecord, type KnownServers } from './validation/shapes.ts';
 
 /** A fault of a layer. While a server loads its state, a plain `Error` would blame the file. */
 export class LayerError extends Error {}
@@ -98,6 +98,12 @@ export class CheckedStorage implements Storage {
     }
     return true;
   }
+}
+
+/** Throws if a layer's `kept` has replaced that of a layer below, which has these fields. */
+export function checkKeeps(kept: unknown, fields: readonly string[]): void {
+  const lost = fields.find((name) => !isRecord(kept) || kept[name] === undefined);
+  if (lost !== undefined) throw layerError(`a state without kept.${lost}: add \`...super.kept\``);
 }
 
 /** Returns the error for a layer that has made `what`. */

@@ -15,6 +15,7 @@
  */
 
 import { EMPTY_CHAIN } from '../chain.ts';
+import { checkKeeps } from '../checked-storage.ts';
 import type { Timer } from '../environment.ts';
 import { isCount, MAX_NUMBER } from '../fields.ts';
 import type { Constructor } from '../replicated-value.ts';
@@ -205,6 +206,11 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
         next: this.#partialSnapshot,
         instances: this.instancePages,
       };
+    }
+
+    protected override save(): void {
+      checkKeeps(this.kept, ['snapshot', 'instances']);
+      super.save();
     }
 
     protected override restore(saved: unknown): void {

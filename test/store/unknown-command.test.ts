@@ -1,12 +1,18 @@
 /** Tests a store that meets a command of a later release. */
+
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import type { ClientLink } from '../../src/chain.ts';
+import type { ClientLink, Link } from '../../src/chain.ts';
 import { LeaderlessReplica } from '../../src/epaxos/replicas.ts';
 import { rescueLeaderlessKeys } from '../../src/epaxos/rescue.ts';
+import { ClientAnswers } from '../../src/layers/clients/answers.ts';
 import type { PeerMessage } from '../../src/messages.ts';
+import type { Constructor, ReplicatedValue } from '../../src/replicated-value.ts';
+import { BackoffResolution } from '../../src/resolution-strategy.ts';
 import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
-import { StoreReplica } from '../../src/store/replicas.ts';
+import { LogReplica, StoreReplica } from '../../src/store/replicas.ts';
+import { Store } from '../../src/store/store.ts';
+import { UpdateQueue } from '../../src/update-queue.ts';
 import { UpgradeNeededError } from '../../src/validation/format-version.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
@@ -72,15 +78,57 @@ test('a leaderless server does not pre-accept an unknown command', () => {
   assert.ok(!server.sent.some(({ type }) => type === 'pre_accepted'));
 });
 
-test('a store refuses a command that a layer has made invalid, and keeps running', () => {
-  class Shouting extends StoreReplica {
-    protected override enqueue(link: ClientLink): void {
-      super.enqueue('update' in link ? { ...link, update: link.update.toUpperCase() } : link);
-    }
-  }
-  const server = new ReplicaHarness(Shouting, ['A']);
+const shout = <L extends Link>(link: L): L =>
+  'update' in link ? { ...link, update: link.update.toUpperCase() } : link;
+
+function request(Replica: ReplicaClass): ReplicaHarness {
+  const server = new ReplicaHarness(Replica, ['A']);
   server.replica.start();
   const requestId = '00000000000000aa-1-1';
   server.replica.receiveFromClient('client', { type: 'request', requestId, value: 'set a b' });
-  assert.deepEqual([server.replies.at(-1)?.type, server.replica.instanceNumber], ['refused', 1]);
+  return server;
+}
+
+test('a store refuses a command that a layer above or below it has made invalid', () => {
+  const Shouting = <Base extends Constructor<UpdateQueue>>(Base: Base) =>
+    class extends Base {
+      protected override enqueue(link: ClientLink): void {
+        super.enqueue(shout(link));
+      }
+    };
+  const Queue = UpdateQueue(BackoffResolution(LogReplica));
+  for (const Replica of [Shouting(StoreReplica), Store(ClientAnswers(Shouting(Queue)))]) {
+    const { replies, replica } = request(Replica);
+    const reply = replies.at(-1);
+    assert.deepEqual(
+      [reply?.type === 'refused' && reply.isFinal, replica.instanceNumber],
+      [true, 1],
+    );
+  }
+});
+
+test('a store stops before it accepts a command that a layer has made invalid late', () => {
+  let isAccepted = false;
+  class Shouting extends StoreReplica {
+    protected override nextLink(): Link | null {
+      const link = super.nextLink();
+      return link && shout(link);
+    }
+    protected override receiveAccept(): void {
+      isAccepted = true;
+    }
+  }
+  assert.throws(() => request(Shouting), UpgradeNeededError);
+  assert.equal(isAccepted, false);
+});
+
+test("a store fails a save in which a layer's `kept` has replaced the log", () => {
+  for (const Replica of [StoreReplica, LeaderlessReplica]) {
+    class Forgetful extends (Replica as unknown as typeof ReplicatedValue) {
+      protected override get kept() {
+        return { seen: 1 };
+      }
+    }
+    assert.throws(() => request(Forgetful).wait(500), /a state without kept.snapshot/);
+  }
 });

@@ -99,13 +99,14 @@ async function checkReached(context: RequestContext, since: number): Promise<str
  * request can send under its id: the answer to any other command is a 409.
  */
 export function toAppliedCommand(
-  { replica, patienceMs }: RequestContext,
+  { replica, patienceMs, headers }: RequestContext,
   result: PoolResult,
   commands: readonly string[],
 ): AppliedCommand {
   if (result.outcome === 'answered' && result.reply.type === 'answered') {
     const { instanceNumber, answer, requestId, isVersion = false, commandHash } = result.reply;
-    if (commandHash !== undefined && !commands.map(hashCommand).includes(commandHash)) {
+    const mayBeReused = 'request-id' in headers && commandHash !== undefined;
+    if (mayBeReused && !commands.map(hashCommand).includes(commandHash)) {
       const message = `Request-Id ${requestId} was used for a different request: use a new one`;
       throw new HttpError(409, message, { extraFields: { requestId } });
     }

@@ -26,6 +26,7 @@
  */
 
 import { type ChainState, EMPTY_CHAIN, type Link, type RequestId } from '../../chain.ts';
+import { checkKeeps } from '../../checked-storage.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import { isLink } from '../../fields.ts';
@@ -230,6 +231,11 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       const { blocks, links } = this.#links.savedForm;
       if (written === null) return { snapshot, first, blocks, links };
       return { snapshot, written, first, blocks, links };
+    }
+
+    protected override save(): void {
+      checkKeeps(this.kept, ['snapshot', 'first', 'blocks', 'links']);
+      super.save();
     }
 
     /**

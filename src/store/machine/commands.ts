@@ -346,8 +346,12 @@ export function estimateGrowth(line: string, state: KeyValueState): number {
   const command = parseChosenCommand(line);
   if ('why' in command) return 0;
   const { row, words } = command;
-  // A `set` is counted exactly, so that the exported keys of a full store fit another one.
+  // A new value is counted exactly, so that the exported keys of a full store fit another one.
   if (words[0] === 'set') return Math.max(0, growthOfChange(words, state));
+  if (words[0] === 'swap') {
+    const [, key = '', old = '', value = ''] = words;
+    return Math.max(0, entryBytes(key, value) - entryBytes(key, old));
+  }
   if (words[0] !== 'all') return row.needsNoRoom?.(words, state) ? 0 : entryBytes(line);
   return estimateGrowthPerChange(words.slice(1), state).reduce(
     (sum, bytes) => sum + Math.max(0, bytes),

@@ -76,10 +76,17 @@ suite('A store at its memory limit', () => {
     assert.equal(server.request(`set k0 ${VALUE.toUpperCase()}`), 'ok');
     // Each of these characters takes six in a snapshot (`\u00e9`).
     assert.match(server.request(`set k0 ${'é'.repeat(VALUE.length)}`), /full/);
-    assert.match(server.request('swap k9 x longer'), /full/);
+    assert.match(server.request(`swap k9 x ${VALUE}`), /full/);
     assert.equal(server.request('swap k9 longer x'), 'it is something else by now');
     assert.equal(server.request('all "set k2 short" "delete k1"'), 'ok');
     assert.equal(server.request('set new 1'), 'ok');
+  });
+
+  test('counts the value of a swap as it is stored, not as it is written', () => {
+    const server = new LimitedServer(800_000);
+    server.request('set k x');
+    for (const key of 'abc') server.request(`set ${key} ${'x'.repeat(24_000)}`);
+    assert.match(server.request(`swap k x "\\u0100${'y'.repeat(24_000)}"`), /full/);
   });
 
   test('exports keys that all fit a store with the same limit', () => {
