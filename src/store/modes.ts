@@ -1,7 +1,7 @@
 /**
  * The cluster modes ("kinds"). A kind is a set of traits, such as leases or a journal, that the
  * servers of a cluster have. Each trait is one row in the table below, from which the programs
- * derive their flags, validation and descriptions.
+ * derive their validation and descriptions.
  */
 
 interface Trait {
@@ -13,10 +13,6 @@ interface Trait {
   readonly flag: string;
   /** The trait's property in the server options. */
   readonly option: string;
-  /**
-   * The text for `--help`. Omitted for the flags that the server's own option parser defines.
-   */
-  readonly help?: string;
   /** The words with which `describeKind` describes the trait, such as `with leases`. */
   readonly phrase?: string;
   /** The name of the layer that the trait needs. Missing if every replica supports it. */
@@ -44,14 +40,12 @@ const TRAIT_ROWS = [
     name: 'store',
     flag: 'store',
     option: 'isStore',
-    help: 'run a key-value store (all servers or none)',
     layer: 'Store',
   },
   {
     name: 'leaderless',
     flag: 'leaderless',
     option: 'isLeaderless',
-    help: 'run a leaderless key-value store (all servers or none)',
     phrase: 'without a leader',
     layer: 'Leaderless',
     excludes: {
@@ -64,7 +58,6 @@ const TRAIT_ROWS = [
     name: 'thrifty',
     flag: 'thrifty',
     option: 'isThrifty',
-    help: 'with --leaderless: ask only as many servers as a quorum needs',
     phrase: 'thrifty',
     layer: 'Thrifty',
     needs: 'leaderless',
@@ -73,14 +66,12 @@ const TRAIT_ROWS = [
     name: 'journal',
     flag: 'journal',
     option: 'hasJournal',
-    help: 'keep the state in a journal (write-ahead log): a save appends only the changes',
     phrase: 'with journals',
   },
   {
     name: 'members',
     flag: 'members',
     option: 'hasMembers',
-    help: 'allow membership changes at run time (all servers or none)',
     phrase: 'whose members change',
     layer: 'Members',
   },

@@ -5,7 +5,6 @@ import { ConflictIndex } from '../../src/epaxos/interference.ts';
 import { ExecutedSet, ExecutionOrder } from '../../src/epaxos/order.ts';
 import { LeaderlessReplica } from '../../src/epaxos/replicas.ts';
 import { formatStatusReport } from '../../src/programs/client/format.ts';
-import { readServerOptions } from '../../src/programs/server/server-options.ts';
 import { run } from '../../src/simulator/run.ts';
 import { generateLeaderlessSchedule } from '../../src/simulator/schedules/leaderless-schedule.ts';
 import type { StatusReply } from '../../src/store/messages/messages.ts';
@@ -15,6 +14,7 @@ import type { TraceEvent } from '../../src/trace/events.ts';
 import { longTest } from '../support/extent.ts';
 import { skipOnWindows } from '../support/platform.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
+import { readServerOptions } from '../support/server-options.ts';
 
 const SECONDS = 20;
 const REQUEST_ID = '0123456789abcdef-1-1';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LeaderlessReplica, ThriftyReplica } from '../../src/epaxos/replicas.ts';
-import { readServerOptions } from '../../src/programs/server/server-options.ts';
 import { Cluster } from '../support/leaderless-cluster.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
+import { readServerOptions } from '../support/server-options.ts';
 
 test('thrifty EPaxos sends pre_accept to one of two peers, but commit to both', () => {
   const datagrams = [LeaderlessReplica, ThriftyReplica].map((replicaClass) => {

@@ -10,9 +10,9 @@ import { addressOf, parseCluster } from '../../src/io/cluster.ts';
 import { readClusterFile } from '../../src/io/cluster-file.ts';
 import { wantsColour } from '../../src/io/host/terminal.ts';
 import { describeBindError } from '../../src/io/udp/udp-socket.ts';
-import { readServerOptions } from '../../src/programs/server/server-options.ts';
 import { describeKind, findTraitConflict, type Kind, TRAITS } from '../../src/store/modes.ts';
 import { temporaryDirectory } from '../support/processes.ts';
+import { readServerOptions } from '../support/server-options.ts';
 
 suite('A cluster configuration', () => {
   test('from config.ts is valid', () => {

@@ -243,9 +243,10 @@ suite('Server shutdown', () => {
     const file = join(cluster.directory, 'leaving.mjs');
     const source = `
       import { PlainReplica } from "./src/simulator/world/replicas.ts";
-      import { readPlainOptions } from "./src/programs/server/plain-options.ts";
+      import { parseCommandLine } from "./src/programs/server/flags.ts";
+      import { toPlainOptions } from "./src/programs/server/plain-options.ts";
       import { PlainServer } from "./src/programs/server/plain-server.ts";
-      const options = await readPlainOptions(process.argv.slice(2));
+      const options = toPlainOptions(parseCommandLine(process.argv.slice(2)));
       await new (class extends PlainServer { onStarted() { this.leave(); } })(options)
         .run(class extends PlainReplica { retire() {} });`;
     await transpileText(source, file);

@@ -6,13 +6,13 @@ import { DEFAULT_WINDOW_MS } from '../../src/heartbeat-strategy.ts';
 import type { ReplicaClass, ServerWarning } from '../../src/io/host/base-server.ts';
 import { watchLapses } from '../../src/io/host/lease-lapses.ts';
 import { ELECTION_JITTER_MS, LEASE_WINDOW_MS } from '../../src/master-strategy.ts';
-import { readPlainOptions } from '../../src/programs/server/plain-options.ts';
 import { PlainServer } from '../../src/programs/server/plain-server.ts';
 import { adviceForWarning } from '../../src/programs/server/startup-errors.ts';
 import { HeartbeatReplica, MasterReplica } from '../../src/simulator/world/replicas.ts';
 import { buildDiagram, findFirstViolations } from '../../src/trace/diagram/diagram.ts';
 import { withoutHeartbeats } from '../../src/trace/heartbeats.ts';
 import { HeartbeatCluster } from '../support/heartbeat-cluster.ts';
+import { readServerOptions } from '../support/server-options.ts';
 import { POLL_INTERVAL_MS } from '../support/timers.ts';
 
 function electedCluster() {
@@ -71,8 +71,8 @@ test('a server that restarts as the master dies honours the lease for a whole wi
   assert.equal(cluster.masters.length, 2);
 });
 
-test('a lease that keeps lapsing is reported with a --lease that ends the lapses', async () => {
-  const options = await readPlainOptions(['A', '--heartbeats']);
+test('a lease that keeps lapsing is reported with a --lease that ends the lapses', () => {
+  const options = readServerOptions(['A', '--heartbeats']);
   const adviceWith = (leaseMs: number | null) => {
     const advice: string[] = [];
     const Replica = withLease(HeartbeatReplica, leaseMs, (warning) => {
@@ -108,15 +108,15 @@ test('--lease wins over the window of a subclass, which wins over the default', 
 });
 
 test('--heartbeats refuses a replica class that has no heartbeats', async () => {
-  const server = new PlainServer(await readPlainOptions(['A', '--heartbeats']));
+  const server = new PlainServer(readServerOptions(['A', '--heartbeats']));
   await assert.rejects(server.run(MasterReplica), /needs the layer Heartbeat/);
 });
 
-test('--heartbeats implies --master, and --lease needs it and a valid window', async () => {
-  const { isMaster, leaseMs } = await readPlainOptions(['A', '--heartbeats', '--lease', '2000']);
+test('--heartbeats implies --master, and --lease needs it and a valid window', () => {
+  const { isMaster, leaseMs } = readServerOptions(['A', '--heartbeats', '--lease', '2000']);
   assert.deepEqual({ isMaster, leaseMs }, { isMaster: true, leaseMs: 2_000 });
-  await assert.rejects(readPlainOptions(['A', '--lease', '2000']), /requires --heartbeats/);
-  await assert.rejects(readPlainOptions(['A', '--heartbeats', '--lease', '299']), /300/);
+  assert.throws(() => readServerOptions(['A', '--lease', '2000']), /requires --heartbeats/);
+  assert.throws(() => readServerOptions(['A', '--heartbeats', '--lease', '299']), /300/);
 });
 
 test('servers with and without heartbeats name the flag when they reject each other', () => {

@@ -9,13 +9,7 @@ import { readSecretText } from '../udp/shared-key.ts';
 import type { Protection } from '../udp/udp-messenger.ts';
 import type { HttpOptions, TlsCredentials } from './server.ts';
 
-export const TOKEN_FILE_HELP = `the bearer token for HTTP clients, ${MIN_KEY_BYTES} characters or \
-more, in a file that only you may read`;
-
 const LOOPBACK = '127.0.0.1';
-
-export const ALLOW_ORIGIN_HELP =
-  'allow CORS requests from this origin, like http://localhost:5173 (repeatable)';
 
 /** The values of the `--http` flags, as typed. */
 export interface HttpFlags {

@@ -24,6 +24,7 @@ import { withPreferredMaster } from '../../store/leader-preference.ts';
 import type { Store } from '../../store/store.ts';
 import { Watch } from '../../store/watch.ts';
 import { isRecord } from '../../validation/shapes.ts';
+import type { ExtendedOptions } from './extension-options.ts';
 import {
   describeIgnoredJoin,
   explainEmptyFounder,
@@ -32,10 +33,9 @@ import {
 } from './full-advice.ts';
 import { join } from './join.ts';
 import { PlainServer } from './plain-server.ts';
-import type { ServerOptions } from './server-options.ts';
 import { explainUnusableState } from './startup-errors.ts';
 
-export class FullServer extends PlainServer<ServerOptions> {
+export class FullServer extends PlainServer<ExtendedOptions> {
   #httpServer: HttpServer | null = null;
   #messenger: UdpMessenger | null = null;
   #isJoinIgnored = false;

@@ -13,8 +13,8 @@ import { newNameFor } from '../../layers/lost-disk/new-name.ts';
 import { clusterName } from '../../messages.ts';
 import type { MembersReply } from '../../store/messages/messages.ts';
 import { STORE_REASON } from '../../store/messages/reasons.ts';
+import type { ExtendedOptions } from './extension-options.ts';
 import { describeMissingState } from './full-advice.ts';
-import type { ServerOptions } from './server-options.ts';
 
 const MEMBERS_TIMEOUT_MS = 5_000;
 const JOIN_TIMEOUT_MS = 35_000;
@@ -23,7 +23,7 @@ const JOIN_TIMEOUT_MS = 35_000;
  * Asks the server named by `--join` to add this one as a non-voting member. Resolves when a
  * quorum has saved the change. Throws a `Failure` if the request is refused or times out.
  */
-export async function join(options: ServerOptions, ownAddress: Address): Promise<ClusterMembers> {
+export async function join(options: ExtendedOptions, ownAddress: Address): Promise<ClusterMembers> {
   const { uid, cluster } = options;
   const network = await ClientNetwork.open(
     new Map([...cluster].filter(([to]) => to !== uid)),
@@ -66,11 +66,11 @@ export async function join(options: ServerOptions, ownAddress: Address): Promise
 }
 
 /** Returns the name of the server that `--join` names. */
-function contactServerOf(options: ServerOptions): Uid {
+function contactServerOf(options: ExtendedOptions): Uid {
   return options.join ?? '';
 }
 
-async function fetchMembers(client: AsyncClient, options: ServerOptions): Promise<MembersReply> {
+async function fetchMembers(client: AsyncClient, options: ExtendedOptions): Promise<MembersReply> {
   const server = contactServerOf(options);
   // Ask only that server, and do not move on to another one.
   const requestOptions = { server, timeoutMs: MEMBERS_TIMEOUT_MS, mayMove: false };
@@ -87,7 +87,7 @@ async function fetchMembers(client: AsyncClient, options: ServerOptions): Promis
  * `A B C with members` is a cluster that A, B and C started with `--members`. Throws a `Failure` if
  * this server's flags do not match that name.
  */
-function parseFounders(report: MembersReply, options: ServerOptions): readonly Uid[] {
+function parseFounders(report: MembersReply, options: ExtendedOptions): readonly Uid[] {
   const founders = (report.clusterName.split(' with ')[0] ?? '').split(' ');
   const { isMaster, hasHeartbeats, isStore } = options;
   const heartbeats = hasHeartbeats ? ' with heartbeats' : '';
@@ -105,7 +105,7 @@ function parseFounders(report: MembersReply, options: ServerOptions): readonly U
 
 async function requestJoin(
   client: AsyncClient,
-  options: ServerOptions,
+  options: ExtendedOptions,
   ownAddress: Address,
 ): Promise<void> {
   const { uid, isPassive } = options;

@@ -3,7 +3,8 @@
 import { withStackIfUnexpected } from '../../io/cli/failure.ts';
 import { runProgram } from '../../io/cli/program.ts';
 import type { ReplicaClass } from '../../io/host/base-server.ts';
-import { isPlain, type PlainOptions, readPlainOptions } from './plain-options.ts';
+import { parseCommandLine } from './flags.ts';
+import { type PlainOptions, toPlainOptions } from './plain-options.ts';
 import { PlainServer } from './plain-server.ts';
 
 /**
@@ -12,12 +13,13 @@ import { PlainServer } from './plain-server.ts';
  */
 export function main(replicaFor: (options: PlainOptions) => ReplicaClass): Promise<void> {
   const runServer = async (args: readonly string[]) => {
-    if (isPlain(args)) {
-      const options = await readPlainOptions(args);
+    const commandLine = parseCommandLine(args);
+    if (!commandLine.needsExtensions) {
+      const options = toPlainOptions(commandLine);
       return new PlainServer(options).run(replicaFor(options));
     }
     const { runWithAllFlags } = await import('./run-server.ts');
-    await runWithAllFlags(args, replicaFor);
+    await runWithAllFlags(commandLine, replicaFor);
   };
   return runProgram((args) =>
     runServer(args).catch((error) => Promise.reject(withStackIfUnexpected(error))),

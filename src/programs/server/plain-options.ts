@@ -1,36 +1,26 @@
 /**
- * Parses the flags of the plain server. `programs/server/server-options.ts` adds the flags of the
- * extensions.
+ * Validates the flags of part I, and converts them to a server's options. `extension-options.ts`
+ * does the same for the other flags.
  */
 
-import type { KeyObject } from 'node:crypto';
-import { Command, type OptionValues } from 'commander';
+import type { OptionValues } from 'commander';
 import { DEFAULT_STATE_DIR } from '../../../config.ts';
-import { quorumOf, type Uid } from '../../composable-paxos.ts';
-import { DEFAULT_WINDOW_MS, MAX_WINDOW_MS, MIN_WINDOW_MS } from '../../heartbeat-strategy.ts';
-import { EXTENSION_FLAGS, SHORT_HELP } from '../../io/cli/extensions.ts';
+import { quorumOf } from '../../composable-paxos.ts';
+import { MAX_WINDOW_MS, MIN_WINDOW_MS } from '../../heartbeat-strategy.ts';
 import { describeError, RECOVERY_GUIDE, UsageError } from '../../io/cli/failure.ts';
-import { npmScript, suggestCommand } from '../../io/cli/invocation.ts';
-import {
-  KEY_FILE_HELP,
-  parseArguments,
-  parseWholeNumber,
-  useShortHelp,
-} from '../../io/cli/program.ts';
-import { classifyArguments, findOption } from '../../io/cli/typos.ts';
+import { parseWholeNumber } from '../../io/cli/program.ts';
 import {
   type Address,
   addressOf,
   type Cluster,
   isLoopback,
-  normalizeUid,
   parseAddress,
 } from '../../io/cluster.ts';
 import { loadCluster } from '../../io/cluster-file.ts';
 import { loadSharedKey } from '../../io/udp/shared-key.ts';
 import type { NetworkFaults } from '../../io/udp/udp-messenger.ts';
 import type { TimeStyle } from '../../trace/line.ts';
-import { UID } from '../../validation/shapes.ts';
+import type { CommandLine } from './flags.ts';
 
 /** The parsed options, as described in the help. A null field means that a flag was not given. */
 export type PlainOptions = ReturnType<typeof parsePlainOptions>;
@@ -39,151 +29,16 @@ const MAX_DELAY_MS = 60_000;
 const MAX_MEGABYTES = 1_000_000;
 const BYTES_PER_MEGABYTE = 1_000_000;
 
-/** A flag's syntax, its help text, and optionally its default. */
-export type Flag = readonly [flags: string, help: string, defaultValue?: string];
-
-export const MASTER_FLAG: Flag = [
-  '--master',
-  'elect a master as sole proposer (all servers or none)',
-];
-
-export const HEARTBEATS_FLAG: Flag = [
-  '--heartbeats',
-  'like --master, with faster failover (all servers or none)',
-];
-
-/** The flags of the plain server in three groups: the server, its network, and what it shows. */
-export const PLAIN_FLAGS: Readonly<Record<'server' | 'network' | 'shown', readonly Flag[]>> = {
-  server: [
-    MASTER_FLAG,
-    HEARTBEATS_FLAG,
-    ['--lease <MS>', `with --heartbeats: the lease's length (default: ${DEFAULT_WINDOW_MS})`],
-    ['--cluster <FILE>', 'JSON like {"A": "10.0.0.1:1234", …}; replaces config.ts'],
-    ['--listen <ADDRESS>', 'override the address to bind to, like 0.0.0.0:1234'],
-    ['--state-dir <DIR>', 'where the state is kept', DEFAULT_STATE_DIR],
-    ['--rejoin', 'if the state is lost: catch up, and vote once it is safe'],
-    ['--new-cluster', 'this server has never voted: wait only for a quorum'],
-    ['--moved', 'these files are the latest: wait only for a quorum'],
-    ['--external-lock', 'start even if the system cannot lock the files'],
-  ],
-  network: [
-    ['--key-file <FILE>', KEY_FILE_HELP],
-    ['--trust-network', 'allow unencrypted access from other machines'],
-    ['--drop <P>', 'drop a datagram to a peer with this probability', '0'],
-    ['--duplicate <P>', 'send a datagram to a peer twice with this probability', '0'],
-    ['--delay <MIN-MAX>', 'delay datagrams to peers, in milliseconds', '0-0'],
-  ],
-  shown: [
-    ['-v, --verbose', 'show all events, not only the main ones'],
-    ['-q, --quiet', 'show no events, which saves the time to format them'],
-    ['--time <STYLE>', 'short: minutes and seconds; full: date and time of day', 'short'],
-    ['--no-color', 'plain text (also: NO_COLOR; the opposite: FORCE_COLOR)'],
-    ['--trace <FILE>', 'append every event to this file, one line of JSON each'],
-    ['--trace-limit <MB>', 'rotate the trace file to FILE.1 at this size'],
-  ],
-};
-
-const ONLY_IN_FULL_HELP = [
-  '--listen',
-  '--moved',
-  '--external-lock',
-  '--no-color',
-  '--lease',
-  '--duplicate',
-  '--time',
-  '--trace-limit',
-];
-const EXAMPLE = 'node --import tsx server.ts A --master';
-
-export function serverCommand(): Command {
-  return new Command('server.ts')
-    .description('One server of the cluster. Start each in a terminal of its own.')
-    .argument('<uid>', 'which server this is, like A or D2');
+/** Returns the options of a server without extensions. Throws a `UsageError`. */
+export function toPlainOptions(commandLine: CommandLine): PlainOptions {
+  const cluster = loadCluster(commandLine.flags['cluster']);
+  addressOf(cluster, commandLine.uid); // throws if the cluster has no such server
+  return parsePlainOptions(commandLine, cluster);
 }
 
-export function addFlags(command: Command, flags: readonly Flag[]): Command {
-  for (const flag of flags) command.option(...flag);
-  return command;
-}
-
-function plainCommand(): Command {
-  return addFlags(serverCommand(), Object.values(PLAIN_FLAGS).flat());
-}
-
-/** Whether the arguments need no extension: they have only plain flags, or ask for short help. */
-export function isPlain(args: readonly string[]): boolean {
-  const knownFlags = plainCommand().options.flatMap(({ short, long }) => [short, long]);
-  const isShortHelp = args.some(isHelp) && !args.includes('all'); // not `--help all`
-  return (
-    isShortHelp ||
-    args.every((arg) => !arg.startsWith('-') || knownFlags.includes(arg.split('=')[0]))
-  );
-}
-
-function isHelp(arg: string): boolean {
-  return arg === '--help' || arg === '-h';
-}
-
-/** Reads the arguments after the program's name. Throws a `UsageError`. */
-export async function readPlainOptions(args: readonly string[]): Promise<PlainOptions> {
-  const command = plainCommand();
-  const { operands, unknown } = classifyArguments(command, args);
-  const hasUnexpectedWords = operands.length + unknown.length > 1; // more than the server's name
-  if (args.some(isHelp)) {
-    const isInShortHelp = ({ long = '' }) => !ONLY_IN_FULL_HELP.includes(long);
-    useShortHelp(command, SHORT_HELP, isInShortHelp, EXAMPLE);
-  } else if (npmScript() !== null || hasUnexpectedWords) {
-    // A flag may have gone missing: `npm run` consumes flags unless `--` precedes them, and users
-    // forget dashes. Add the extensions' flags, so that the error message can suggest them too.
-    addFlags(command, EXTENSION_FLAGS);
-  }
-  const uid = parseServerArguments(command, args);
-  const flags = command.opts();
-  const cluster = loadCluster(flags['cluster']);
-  addressOf(cluster, uid); // throws if the cluster has no such server
-  return parsePlainOptions(uid, cluster, loadSharedKey(flags['keyFile']), flags);
-}
-
-/** Parses the arguments, and returns the name of the server. Throws a `UsageError`. */
-export function parseServerArguments(command: Command, args: readonly string[]): Uid {
-  // Recognises common mistakes. Returns what is wrong and the arguments to suggest, or null.
-  const suggestCorrection = (typedArgs: readonly string[]) => {
-    const { operands, options, unknown } = classifyArguments(command, typedArgs);
-    // These flags do not exist, but people try them.
-    const addressFlag = unknown.find((flag) => /^(?:-p|--port|--host)(?:=|$)/.test(flag));
-    if (addressFlag !== undefined) {
-      const advice = "a server's address is set in config.ts, or in the file given with --cluster";
-      throw new UsageError(`unknown option '${addressFlag}': ${advice}`);
-    }
-    const [first, second] = operands;
-    if (first === undefined && unknown.length === 0) {
-      return { why: "missing required argument 'uid', the server's name", args: ['A', ...options] };
-    }
-    const areServers = operands.every((word) => UID.test(normalizeUid(word)));
-    if (first === undefined || second === undefined || !areServers || unknown.length > 0)
-      return null;
-    const why = 'too many arguments: start each server in a terminal of its own';
-    return { why, args: [first, ...options] };
-  };
-  const [name = ''] = parseArguments(command, args, { correct: suggestCorrection });
-  if (command.opts()['heartbeats'] === true) command.setOptionValue('master', true);
-  if (UID.test(normalizeUid(name))) return normalizeUid(name);
-  const why = `a server name must be like D or D2, not ${JSON.stringify(name)}`;
-  // The invalid name may be a flag that was typed without its dashes.
-  const flag = findOption(command, `--${name}`)?.long;
-  const otherArgs = args.filter((arg) => arg !== name);
-  if (flag !== undefined) otherArgs.unshift(flag);
-  const correctedArgs = flag === '--help' ? [flag] : ['A', ...otherArgs];
-  throw new UsageError(why + suggestCommand('; try: ', command.name(), correctedArgs));
-}
-
-/** Converts parsed flags to options. Throws a `UsageError` if a value is invalid. */
-export function parsePlainOptions(
-  uid: Uid,
-  cluster: Cluster,
-  key: KeyObject | null,
-  flags: OptionValues,
-) {
+/** Converts the flags of part I to options. Throws a `UsageError` if a value is invalid. */
+export function parsePlainOptions({ uid, flags }: CommandLine, cluster: Cluster) {
+  const key = loadSharedKey(flags['keyFile']);
   const { listen, trace, traceLimit } = flags;
   const isSet = (name: string) => flags[name] === true;
   if (traceLimit !== undefined && trace === undefined) {

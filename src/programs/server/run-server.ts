@@ -4,23 +4,27 @@
  */
 import type { ReplicaClass } from '../../io/host/base-server.ts';
 import { TRAITS } from '../../store/modes.ts';
+import { type ExtendedOptions, toExtendedOptions } from './extension-options.ts';
+import type { CommandLine } from './flags.ts';
 import { FullServer } from './full-server.ts';
 import { replicaFor } from './replica-for.ts';
-import { readServerOptions, type ServerOptions } from './server-options.ts';
 
 /**
  * Parses the command line, and runs a server with the replica class that `selectReplica` returns.
  */
 export async function runWithAllFlags(
-  args: readonly string[],
-  selectReplica: (options: ServerOptions) => ReplicaClass,
+  commandLine: CommandLine,
+  selectReplica: (options: ExtendedOptions) => ReplicaClass,
 ): Promise<void> {
-  const options = readServerOptions(args);
+  const options = toExtendedOptions(commandLine);
   await runServer(options, selectReplica(options));
 }
 
 /** Starts a server with `BaseReplica`, or with a predefined class if the flags need one. */
-export async function runServer(options: ServerOptions, BaseReplica: ReplicaClass): Promise<void> {
+export async function runServer(
+  options: ExtendedOptions,
+  BaseReplica: ReplicaClass,
+): Promise<void> {
   const needsMoreLayers = TRAITS.some(
     ({ option, layer }) => layer !== undefined && options[option],
   );

@@ -5,14 +5,12 @@ import { join, resolve } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { Command } from 'commander';
 import { wrapAdvice } from '../../../src/io/cli/advice.ts';
-import { EXTENSION_FLAGS } from '../../../src/io/cli/extensions.ts';
 import { UsageError } from '../../../src/io/cli/failure.ts';
 import { shellQuote } from '../../../src/io/cli/invocation.ts';
 import { onSignal, parseArguments } from '../../../src/io/cli/program.ts';
 import { readClientOptions } from '../../../src/programs/client/options.ts';
 import { readOptions as readConformOptions } from '../../../src/programs/conform/options.ts';
-import { PLAIN_FLAGS, readPlainOptions } from '../../../src/programs/server/plain-options.ts';
-import { fullServerCommand } from '../../../src/programs/server/server-options.ts';
+import { parseCommandLine } from '../../../src/programs/server/flags.ts';
 import { IS_WINDOWS } from '../../support/platform.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
@@ -120,13 +118,8 @@ suite('A mistyped flag', () => {
     );
   });
 
-  test("gets a suggestion from the basic server, even for an extension's flag", async () => {
-    await assert.rejects(readPlainOptions(['A', 'store']), /try: .* A --store$/);
-    const known = [...Object.values(PLAIN_FLAGS).flat(), ...EXTENSION_FLAGS].map(
-      ([flags]) => flags,
-    );
-    const entries = fullServerCommand().options.map(({ flags }) => flags);
-    assert.deepEqual(known.toSorted(), entries.toSorted());
+  test('gets a suggestion from the server', () => {
+    assert.throws(() => parseCommandLine(['A', 'store']), /try: .* A --store$/);
   });
 });
 
@@ -225,9 +218,9 @@ suite('A flag that npm consumed because -- was missing', () => {
     });
   }
 
-  test('makes the basic server print the corrected command for an extension flag', async (t) => {
+  test('makes the server print the corrected command', (t) => {
     startByNpm(t, { store: 'true' });
-    await assert.rejects(readPlainOptions(['A']), / run x -- A --store$/);
+    assert.throws(() => parseCommandLine(['A']), / run x -- A --store$/);
   });
 
   test('causes only a warning if it is also an npm flag, such as --verbose', (t) => {

@@ -5,10 +5,10 @@ import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { UsageError } from '../../../src/io/cli/failure.ts';
-import { readServerOptions } from '../../../src/programs/server/server-options.ts';
 import { TEST_TLS } from '../../support/certificate.ts';
 import { NEEDS_FILE_MODES } from '../../support/platform.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
+import { readServerOptions } from '../../support/server-options.ts';
 
 /** Returns a flag, and the path of a new private file with this text. */
 function flagWithFile(t: TestContext, flag: string, text: string): [flag: string, file: string] {

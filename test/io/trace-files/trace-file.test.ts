@@ -18,7 +18,6 @@ import { readTraces, TraceStream } from '../../../src/io/trace-files/read-traces
 import { appendCrashEvent, TraceFile } from '../../../src/io/trace-files/trace-file.ts';
 import { checkTraces } from '../../../src/programs/check/traces.ts';
 import { TraceReader } from '../../../src/programs/demo/trace-reader.ts';
-import { readServerOptions } from '../../../src/programs/server/server-options.ts';
 import { run } from '../../../src/simulator/run.ts';
 import { generateSchedule } from '../../../src/simulator/schedules/schedule.ts';
 import { stateAfterDiskLoss } from '../../../src/state.ts';
@@ -27,6 +26,7 @@ import { eventsOfStory } from '../../support/diagram-inputs.ts';
 import { quickOrLong } from '../../support/extent.ts';
 import { skipOnWindows } from '../../support/platform.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
+import { readServerOptions } from '../../support/server-options.ts';
 import { UIDS } from '../../support/trace-builder.ts';
 
 const EVENT: TraceEvent = { at: 1, server: 'A', turn: 1, event: 'stop' };

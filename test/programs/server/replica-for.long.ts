@@ -7,12 +7,12 @@ import { LeaderlessReplica } from '../../../src/epaxos/replicas.ts';
 import type { ReplicaClass } from '../../../src/io/host/base-server.ts';
 import { LOOPBACK } from '../../../src/io/processes/free-port.ts';
 import { replicaFor } from '../../../src/programs/server/replica-for.ts';
-import { readServerOptions } from '../../../src/programs/server/server-options.ts';
 import type { Constructor } from '../../../src/replicated-value.ts';
 import { PlainReplica } from '../../../src/simulator/world/replicas.ts';
 import { MembersReplica, MembersStoreReplica, StoreReplica } from '../../../src/store/replicas.ts';
 import { prepareCluster, run, temporaryDirectory } from '../../support/processes.ts';
 import { PROJECT } from '../../support/project.ts';
+import { readServerOptions } from '../../support/server-options.ts';
 import { editServer } from '../../support/sources.ts';
 import { transpileText } from '../../tools/transpile.ts';
 

@@ -19,7 +19,6 @@ import {
 import { explainFailure } from '../../../src/library/node-errors.ts';
 import { explainMissingAddress } from '../../../src/programs/server/full-advice.ts';
 import { adviceToStartOver } from '../../../src/programs/server/recovery-advice.ts';
-import { readServerOptions } from '../../../src/programs/server/server-options.ts';
 import {
   adviceAfterStop,
   explainUnusableState,
@@ -30,6 +29,7 @@ import { selectReplicaClass } from '../../../src/store/replicas.ts';
 import { offlineEnvironment } from '../../../src/store/rescue.ts';
 import { NEEDS_SPECIAL_FILES, NEEDS_SYMLINKS } from '../../support/platform.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
+import { readServerOptions } from '../../support/server-options.ts';
 
 const UIDS = ['A', 'B', 'C'];
 /** Advice that would needlessly discard the server's votes. */

@@ -1,14 +1,12 @@
 /**
- * The command line of `server.ts`: the flags that every server has (`PLAIN_FLAGS`), plus those of
- * the optional features (key-value store, leaderless mode, membership changes and HTTP).
+ * Validates the flags of parts II and III (key-value store, leaderless mode, membership changes and
+ * HTTP), and adds their options to those of `plain-options.ts`.
  */
 
-import type { Command, OptionValues } from 'commander';
+import type { OptionValues } from 'commander';
 import type { Uid } from '../../composable-paxos.ts';
-import { STORE_AND_MEMBERSHIP_FLAGS } from '../../io/cli/extensions.ts';
 import { RECOVERY_GUIDE, UsageError } from '../../io/cli/failure.ts';
 import { parseWholeNumber } from '../../io/cli/program.ts';
-import { classifyArguments } from '../../io/cli/typos.ts';
 import {
   type Address,
   addressOf,
@@ -18,67 +16,23 @@ import {
   parseServerName,
 } from '../../io/cluster.ts';
 import { loadCluster } from '../../io/cluster-file.ts';
-import { ALLOW_ORIGIN_HELP, parseHttpOptions, TOKEN_FILE_HELP } from '../../io/http/options.ts';
-import { loadSharedKey } from '../../io/udp/shared-key.ts';
+import { parseHttpOptions } from '../../io/http/options.ts';
 import { kindToOptions, kindWith } from '../../store/modes.ts';
 import { UID } from '../../validation/shapes.ts';
+import type { CommandLine } from './flags.ts';
 import { adviceToExportKeys, adviceToReplaceMember } from './full-advice.ts';
-import { KIND_FLAGS, validateKind } from './mode-flags.ts';
-import {
-  addFlags,
-  PLAIN_FLAGS,
-  parseAddressFlag,
-  parsePlainOptions,
-  parseServerArguments,
-  serverCommand,
-} from './plain-options.ts';
+import { validateKind } from './mode-flags.ts';
+import { parseAddressFlag, parsePlainOptions } from './plain-options.ts';
 
-/**
- * The parsed command line. Null means that a flag was not given. `--help all` explains the flags.
- */
-export type ServerOptions = ReturnType<typeof readServerOptions>;
+/** The options of a server with extensions. Null means that a flag was not given. */
+export type ExtendedOptions = ReturnType<typeof toExtendedOptions>;
 
 /** The upper limit of `--keep-links`: how many links a key-value server keeps. */
 const MAX_KEEP_LINKS = 1_000_000;
 
-const EXAMPLES = `
-Examples:
-  node --import tsx server.ts A
-  node --import tsx server.ts B --master --state-dir /var/lib/paxos
-  node --import tsx server.ts A --store --state-dir stores --http 8001
-  node --import tsx server.ts A --leaderless --http 8001
-  node --import tsx server.ts B --journal
-  node --import tsx server.ts C --master --prefer B    same flags on all servers
-  node --import tsx server.ts A --members --new-cluster  at its first start
-  node --import tsx server.ts D --join A=127.0.0.1:1234 --listen 127.0.0.1:1237
-  node --import tsx server.ts D --members              after it has joined
-  node --import tsx server.ts C --drop 0.2 --duplicate 0.1 --delay 0-50 --trace c.ndjson
-
-Ctrl-C stops the server gracefully; a second Ctrl-C stops it at once.`;
-
-/** Defines the command line with all flags, in the groups that the help shows. */
-export function fullServerCommand(): Command {
-  const { server, network, shown } = PLAIN_FLAGS;
-  const command = addFlags(serverCommand().optionsGroup('The cluster:'), KIND_FLAGS);
-  addFlags(
-    command.optionsGroup('The server:'),
-    server.filter((flag) => !KIND_FLAGS.includes(flag)),
-  );
-  addFlags(command, STORE_AND_MEMBERSHIP_FLAGS)
-    .optionsGroup('HTTP (with --store or --leaderless):')
-    .option('--http <ADDRESS>', 'serve HTTP on this port, or on HOST:PORT')
-    .option('--http-token-file <FILE>', TOKEN_FILE_HELP)
-    .option('--http-cert-file <FILE>', 'serve HTTPS with this certificate (PEM)')
-    .option('--http-key-file <FILE>', "the certificate's key (PEM), in a private file")
-    .option('--http-allow-origin <ORIGIN>', ALLOW_ORIGIN_HELP, collect, []);
-  addFlags(command.optionsGroup('The network:'), network);
-  addFlags(command.optionsGroup('What is printed and recorded:'), shown);
-  return command.addHelpText('after', EXAMPLES);
-}
-
 /**
  * Flags that conflict with `--leaderless`, each with the reason. `validateKind` checks the
- * conflicts among the flags in `KIND_FLAGS`.
+ * conflicts among the flags that select the kind of cluster.
  */
 const LEADERLESS_CONFLICTS: Readonly<Record<string, string>> = {
   prefer: 'a leaderless cluster has no master',
@@ -114,11 +68,9 @@ function checkCombinations(flags: OptionValues): void {
   }
 }
 
-/** Parses the arguments after the program's name. Throws a `UsageError` if they are invalid. */
-export function readServerOptions(args: readonly string[]) {
-  const command = fullServerCommand();
-  const uid = parseServerArguments(command, args);
-  const flags = command.opts();
+/** Converts all flags to options. Throws a `UsageError` if they are invalid. */
+export function toExtendedOptions(commandLine: CommandLine) {
+  const { uid, flags, typedFlags } = commandLine;
   const kind = validateKind(kindWith(({ flag }) => flags[flag] === true));
   checkCombinations(flags);
   const parseFlag = <Value>(name: string, parse: (text: string) => Value): Value | null =>
@@ -134,10 +86,8 @@ export function readServerOptions(args: readonly string[]) {
     if (!hasMembers) addressOf(cluster, server); // throws if the server is not listed
   }
   const isKeyValueStore = kind.store === true || kind.leaderless === true;
-  const { options, unknown } = classifyArguments(command, args);
-  const typedFlags = [...options, ...unknown]; // the latter are like `--state-dir=state` or `-vq`
   const memberRemedy = hasMembers ? adviceToReplaceMember.bind(null, typedFlags) : null;
-  const plainOptions = parsePlainOptions(uid, cluster, loadSharedKey(flags['keyFile']), flags);
+  const plainOptions = parsePlainOptions(commandLine, cluster);
   return {
     ...plainOptions,
     ...kindToOptions(kind),
@@ -153,11 +103,6 @@ export function readServerOptions(args: readonly string[]) {
     http: parseHttpOptions(flags, isKeyValueStore, plainOptions.protection),
     lostStateRemedy: kind.leaderless === true ? adviceToExportKeys : memberRemedy,
   };
-}
-
-/** Collects the values of a repeatable option. */
-function collect(value: string, previous: readonly string[]): readonly string[] {
-  return [...previous, value];
 }
 
 /**
