@@ -32,7 +32,12 @@ import { StorageIdFile } from '../disk/storage-id-file.ts';
 import { isQuorumEnough, type WaitOptions } from '../disk/wait-options.ts';
 import { type Sink, Turns } from '../turns.ts';
 import { PeerCheck } from '../udp/peer-check.ts';
-import { type NetworkFaults, type Protection, UdpMessenger } from '../udp/udp-messenger.ts';
+import {
+  type NetworkFaults,
+  type NetworkWarning,
+  type Protection,
+  UdpMessenger,
+} from '../udp/udp-messenger.ts';
 import { type LapseWarning, watchLapses } from './lease-lapses.ts';
 import { SystemEnvironment } from './system-environment.ts';
 
@@ -80,20 +85,13 @@ export interface ClusterMembers {
 
 /** A problem that needs a person, but does not stop the server. */
 export type ServerWarning =
-  /** `source` is a uid or an address. */
-  | { readonly kind: 'other cluster'; readonly source: string }
-  | { readonly kind: 'other key'; readonly peer: Uid }
-  | { readonly kind: 'lookup failed'; readonly why: string }
-  /** The server listens on a loopback address, and a peer is on another machine. */
-  | { readonly kind: 'loopback'; readonly why: string; readonly wildcard: string }
+  | NetworkWarning
   /** `peer` and this server have recorded different storage ids for server `uid`. */
   | { readonly kind: 'storage ids differ'; readonly peer: Uid; readonly uid: Uid }
   /** The server has waited for a while for `peers` to vouch for it. */
   | { readonly kind: 'still waiting'; readonly doubt: Doubt; readonly peers: readonly Uid[] }
   /** A peer has refused the server's state, so the server rejoins. */
   | { readonly kind: 'rejoins'; readonly why: string }
-  /** All recent messages of `source`, a uid or an address, were rejected: the last for `why`. */
-  | { readonly kind: 'keeps rejecting'; readonly source: string; readonly why: string }
   | LapseWarning
   /** Another program had changed this file, and the server has overwritten it. */
   | { readonly kind: 'repaired'; readonly path: string }
@@ -228,7 +226,13 @@ export abstract class BaseServer<Options extends BaseOptions> {
   protected async openMessenger(turns: Turns): Promise<UdpMessenger> {
     const { uid, cluster } = this.options;
     const isLoopbackOnly = isUnauthenticatedLoopbackCluster(this.options);
-    return UdpMessenger.open(uid, cluster, turns, { ...this.options, isLoopbackOnly });
+    const onWarning = (warning: NetworkWarning) => this.onNetworkWarning(warning);
+    return UdpMessenger.open(uid, cluster, turns, { ...this.options, isLoopbackOnly, onWarning });
+  }
+
+  protected onNetworkWarning(warning: NetworkWarning): void {
+    if (warning.kind === 'keeps rejecting') this.#warnOfRejections(warning.source, warning.why);
+    else this.warnOnce(warning);
   }
 
   /** Called once the UDP port is bound. */
@@ -350,7 +354,6 @@ export abstract class BaseServer<Options extends BaseOptions> {
     };
     const linkCheck = new LinkCheck(members.founders, () => replica.knownServers);
     environment.linkCheck = linkCheck;
-    messenger.linkCheck = linkCheck;
     environment.beforeSave = () => idFile.checkIfStateless();
     environment.leaseMs = this.options.leaseMs ?? null;
     environment.onLeaseLapsed = watchLapses(environment.clock, (warning) => this.warnOnce(warning));
@@ -358,7 +361,7 @@ export abstract class BaseServer<Options extends BaseOptions> {
     const vouching: Vouching = this.#createVouching(replica, parts);
     const start = () => {
       this.#replica = replica;
-      this.#connect(messenger, replica, vouching);
+      this.#connect(messenger, replica, vouching, linkCheck);
       this.#startFromSavedState(replica, file);
       this.#waitForPeers(replica, vouching, turns);
       this.#watchStamp(replica, vouching, turns);
@@ -434,16 +437,15 @@ export abstract class BaseServer<Options extends BaseOptions> {
   }
 
   /** Routes incoming messages to the replica. */
-  #connect(messenger: UdpMessenger, replica: ReplicatedValue, vouching: Vouching): void {
-    messenger.onOtherCluster = (source) => this.warnOnce({ kind: 'other cluster', source });
-    messenger.onOtherKey = (peer) => this.warnOnce({ kind: 'other key', peer });
-    messenger.onRejectionStreak = (source, why) => this.#warnOfRejections(source, why);
-    messenger.onLookupFailed = (why) => this.warnOnce({ kind: 'lookup failed', why });
-    messenger.onPeerBeyondLoopback = (why, wildcard) =>
-      this.warnOnce({ kind: 'loopback', why, wildcard });
+  #connect(
+    messenger: UdpMessenger,
+    replica: ReplicatedValue,
+    vouching: Vouching,
+    linkCheck: LinkCheck,
+  ): void {
     const onDisagreement = (peer: Uid, uid: Uid) =>
       this.warnOnce({ kind: 'storage ids differ', peer, uid });
-    messenger.deliverTo(replica, new PeerCheck(vouching, onDisagreement));
+    messenger.deliverTo(replica, new PeerCheck(vouching, onDisagreement), linkCheck);
   }
 
   /** Warns of a streak of rejections, unless a warning with better advice has explained it. */

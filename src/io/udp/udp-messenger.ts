@@ -47,6 +47,7 @@ import type { Turns } from '../turns.ts';
 import { waitAtMost } from '../wait-at-most.ts';
 import { type Lookup, type LookupReport, systemLookup } from './address-book.ts';
 import { createEnvelope, isSealed, WRONG_KEY_REASON } from './encrypted-envelope.ts';
+import type { MemberTracker } from './member-tracker.ts';
 import type { PeerCheck } from './peer-check.ts';
 import { RejectionStreaks } from './rejection-streaks.ts';
 import { familyOf, type OnSendError } from './udp-socket.ts';
@@ -66,18 +67,22 @@ type ParsedArrival = Arrival & { readonly fields: DatagramFields };
 
 /** Sends and receives the messages of one server over UDP. */
 export class UdpMessenger implements Messenger {
-  protected readonly transport: UdpTransport;
+  readonly #transport: UdpTransport;
   readonly #uid: Uid;
   /** The address of each server, as listed in the cluster file. */
   readonly #configuredAddresses: Cluster;
   readonly #turns: Turns;
   readonly #faults: NetworkFaults;
   readonly #isLoopbackOnly: boolean;
+  readonly #warn: (warning: NetworkWarning) => void;
+  readonly #tracker: MemberTracker | null;
   readonly #rejectionStreaks = new RejectionStreaks();
   /** How many datagrams have been read from the socket, valid or not. */
   datagramCount = 0;
   #receiver: Receiver | null = null;
   #peerCheck: PeerCheck | null = null;
+  /** Stops the server if a layer makes an invalid link. */
+  #linkCheck: LinkCheck | null = null;
   /** The latest message of each type that the replica has sent while the server waits. */
   readonly #held = new Map<string, () => void>();
   /** The cluster's name, cached because `receiver.cluster` rebuilds it on every call. */
@@ -85,7 +90,7 @@ export class UdpMessenger implements Messenger {
   #seq = 0;
   #isClosed = false;
 
-  protected get listener(): TransportListener {
+  get #listener(): TransportListener {
     return {
       receive: (bytes, source) => this.#turns.run(() => this.#receive(bytes, source)),
       failed: (why) => this.#turns.run(() => this.#reject('the network', why)),
@@ -96,23 +101,23 @@ export class UdpMessenger implements Messenger {
   #receive(bytes: Uint8Array, source: Address): void {
     this.datagramCount += 1;
     if (this.#receiver === null) return;
-    this.beforeDatagram();
+    this.#tracker?.applyMembership();
     // A forged datagram can have source port 0, to which the system refuses to send a reply.
     if (source.port === 0) {
       return this.#reject(formatAddress(source), 'cannot reply to source port 0');
     }
-    const arrival = this.transport.open(bytes, source);
+    const arrival = this.#transport.open(bytes, source);
     if (arrival === null) return; // a handshake, or an incomplete message
     if ('rejected' in arrival) {
       const { source, rejected } = arrival;
-      const isPeer = this.transport.addressBook.has(source);
-      if (isPeer && rejected === WRONG_KEY_REASON) this.onOtherKey(source);
+      const isPeer = this.#transport.addressBook.has(source);
+      if (isPeer && rejected === WRONG_KEY_REASON) this.#warn({ kind: 'other key', peer: source });
       return this.#reject(source, rejected);
     }
     const { peer, body } = arrival;
     const parsed = parseDatagram(body);
     if ('rejected' in parsed) {
-      if (peer !== null && isSealed(body)) this.onOtherKey(peer);
+      if (peer !== null && isSealed(body)) this.#warn({ kind: 'other key', peer });
       return this.#reject(arrival.source, isSealed(body) ? NO_KEY_REASON : parsed.rejected);
     }
     const { fields } = parsed;
@@ -128,7 +133,7 @@ export class UdpMessenger implements Messenger {
     if ('rejected' in decoded) {
       const { rejected, asked } = decoded;
       if (rejected.startsWith(UNKNOWN_TYPE) && this.#rejectIfMisconfigured(arrival, asked)) return;
-      if (decoded.isOtherCluster) this.onOtherCluster(source);
+      if (decoded.isOtherCluster) this.#warn({ kind: 'other cluster', source });
       if (peer === null && asked !== undefined) this.#refuseAsRetryable(client, asked, rejected);
       return this.#reject(source, rejected);
     }
@@ -141,30 +146,30 @@ export class UdpMessenger implements Messenger {
         if (refusal !== null) return this.reply(client, refusal);
         return receiver.receiveFromClient(client, message);
       }
-      this.transport.addressBook.refreshAll(); // a peer may have moved
+      this.#transport.addressBook.refreshAll(); // a peer may have moved
       return this.#reject(client, formatNotFromServer(message.type), true);
     }
     if (!isPeerMessage(message)) {
       return this.#reject(peer, `${message.type} is not a message between servers`);
     }
-    this.recordProtocolVersion(peer, Number(fields['protocolVersion'] ?? 1));
+    this.#tracker?.recordProtocolVersion(peer, Number(fields['protocolVersion'] ?? 1));
     if (this.#isWaiting) this.#peerCheck?.noteWhileWaiting(peer, fields, body);
     if (this.#isWaiting) return;
     const storageIdError = this.#peerCheck?.admit(peer, fields) ?? null;
     if (storageIdError !== null) {
-      this.transport.addressBook.refreshAll(); // another server may have this address now
+      this.#transport.addressBook.refreshAll(); // another server may have this address now
       return this.#reject(peer, storageIdError);
     }
     this.#rejectionStreaks.end(peer);
     this.#turns.trace({ event: 'receive', from: peer, seq, message });
-    this.linkCheck?.noteReceived(message);
+    this.#linkCheck?.noteReceived(message);
     receiver.receive(peer, message);
   }
 
   send(to: readonly Uid[], message: PeerMessage): void {
     if (this.#isClosed) return;
-    this.linkCheck?.checkMessage(message);
-    this.beforeDatagram();
+    this.#linkCheck?.checkMessage(message);
+    this.#tracker?.applyMembership();
     if (this.#isWaiting) return void this.#held.set(message.type, () => this.send(to, message));
     this.#seq += 1;
     const seq = this.#seq;
@@ -191,7 +196,7 @@ export class UdpMessenger implements Messenger {
 
   #sendNow(peer: Uid, bytes: Uint8Array, seq: number): void {
     if (this.#isClosed) return;
-    this.transport.send(peer, bytes, this.#sendErrorHandler([peer], seq));
+    this.#transport.send(peer, bytes, this.#sendErrorHandler([peer], seq));
   }
 
   reply(to: ClientAddress, message: Reply): void {
@@ -200,28 +205,12 @@ export class UdpMessenger implements Messenger {
     const seq = this.#seq;
     this.#turns.trace({ event: 'reply', to, seq, message });
     const onError = this.#sendErrorHandler([], seq, 'an answer to a client: ');
-    this.transport.answer(to, encodeDatagram(seq, message), onError);
+    this.#transport.answer(to, encodeDatagram(seq, message), onError);
   }
 
   // A first reading may stop here.
 
-  /** Stops the server if a layer makes an invalid link. */
-  linkCheck: LinkCheck | null = null;
-  /** Called when a message comes from a server with other flags or another list of servers. */
-  onOtherCluster: (source: string) => void = () => {};
-  /** Called when a datagram from a peer's address has another key, or only one side has a key. */
-  onOtherKey: (peer: Uid) => void = () => {};
-  /** Called with each rejection, once all messages of a server have been rejected for a while. */
-  onRejectionStreak: (source: string, why: string) => void = () => {};
-  /** Called when the lookup of a peer's host fails. It is retried. */
-  onLookupFailed: (why: string) => void = () => {};
-  /**
-   * Called when this server listens on a loopback address, and a peer is on another machine.
-   * `wildcard` is the address with which it would listen on every network.
-   */
-  onPeerBeyondLoopback: (why: string, wildcard: string) => void = () => {};
-
-  protected constructor(
+  private constructor(
     uid: Uid,
     cluster: Cluster,
     listenAddresses: readonly Address[],
@@ -233,10 +222,13 @@ export class UdpMessenger implements Messenger {
     this.#turns = turns;
     this.#faults = options.faults;
     this.#isLoopbackOnly = options.isLoopbackOnly ?? false;
+    this.#warn = options.onWarning ?? (() => {});
+    const { Tracker } = options;
+    this.#tracker = Tracker ? new Tracker(this, uid, cluster, listenAddresses, turns) : null;
     // A server does not send to itself over the network.
     const peers = new Map([...cluster].filter(([peer]) => peer !== uid));
-    this.transport = new UdpTransport(peers, {
-      ...this.listener,
+    this.#transport = new UdpTransport(peers, {
+      ...this.#listener,
       own: listenAddresses,
       checksSenders: true,
       lookup: options.lookup ?? systemLookup,
@@ -268,8 +260,8 @@ export class UdpMessenger implements Messenger {
       lookup,
     );
     for (const address of listenAddresses) checkProtection(address, protection);
-    const messenger = new this(uid, cluster, listenAddresses, turns, options);
-    const { transport } = messenger;
+    const messenger = new UdpMessenger(uid, cluster, listenAddresses, turns, options);
+    const transport = messenger.#transport;
     let mayNeedListen = false;
     await transport.openSockets((error, family) => {
       if (options.listen || family !== familyOf(listenAddresses[0].host)) return;
@@ -287,12 +279,18 @@ export class UdpMessenger implements Messenger {
   }
 
   /**
-   * Starts delivering messages to `receiver`, one per turn, after `check` has admitted them. The
+   * Starts delivering messages to `receiver`, one per turn, after `peerCheck` has admitted them. The
    * caller must start the receiver before its synchronous code ends.
    */
-  deliverTo(receiver: Receiver, check: PeerCheck | null = null): void {
+  deliverTo(
+    receiver: Receiver,
+    peerCheck: PeerCheck | null = null,
+    linkCheck: LinkCheck | null = null,
+  ): void {
     this.#receiver = receiver;
-    this.#peerCheck = check;
+    this.#peerCheck = peerCheck;
+    this.#linkCheck = linkCheck;
+    this.#tracker?.follow(receiver);
     this.#clusterName = receiver.cluster;
     this.#held.clear();
     this.#checkListenAddress();
@@ -300,6 +298,14 @@ export class UdpMessenger implements Messenger {
 
   waitsFor(): readonly Uid[] {
     return this.#peerCheck?.waitsFor ?? [];
+  }
+
+  olderThan(minVersion: number): readonly Uid[] {
+    return this.#tracker?.olderThan(minVersion) ?? [];
+  }
+
+  unheard(): readonly Uid[] {
+    return this.#tracker?.unheard() ?? [];
   }
 
   get #isWaiting(): boolean {
@@ -315,72 +321,68 @@ export class UdpMessenger implements Messenger {
   /** Sends a query or a report, without a trace event. */
   sendStorageMessage(to: Uid, message: StorageMessage): void {
     if (this.#isClosed) return;
-    this.beforeDatagram();
-    this.transport.send(to, encodeStorageMessage(message, this.#clusterName ?? ''));
+    this.#tracker?.applyMembership();
+    const withMembers = this.#tracker?.withMembers(message) ?? message;
+    this.#transport.send(to, encodeStorageMessage(withMembers, this.#clusterName ?? ''));
   }
 
   #receiveStorageMessage({ fields, peer, source }: ParsedArrival): void {
     const mismatch = validateClusterName(fields['cluster'], this.#clusterName ?? '');
-    if (mismatch !== null) this.onOtherCluster(source);
-    if (peer === null) this.transport.addressBook.refreshAll(); // a peer may have moved
+    if (mismatch !== null) this.#warn({ kind: 'other cluster', source });
+    if (peer === null) this.#transport.addressBook.refreshAll(); // a peer may have moved
     const why =
       mismatch ??
       (peer === null
         ? formatNotFromServer(String(fields['type']))
         : this.#peerCheck?.receiveStorageMessage(peer, fields));
     if (why) this.#reject(source, why, true);
-    else this.afterStorageMessage(fields);
+    else this.#tracker?.learnAddresses(fields);
   }
-
-  /** Called with a valid query or report, once it has been handled. */
-  protected afterStorageMessage(_fields: DatagramFields): void {}
 
   /** Stops sending and receiving. Datagrams that `--delay` still holds back are dropped. */
   close(): void {
-    if (!this.#isClosed) this.transport.close();
+    if (!this.#isClosed) this.#transport.close();
     this.#isClosed = true;
   }
 
   /** Returns whether an accept message with this link is short enough to send. */
   canCarry(link: Link): boolean {
     if (this.#isLoopbackOnly) return true;
-    const { maxDatagramBytes } = this.transport;
+    const { maxDatagramBytes } = this.#transport;
     return maxDatagramBytes >= MAX_DATAGRAM_BYTES || isShortEnough(link, maxDatagramBytes);
   }
 
   /** Adds or updates the addresses of these servers. */
   setAddresses(cluster: Cluster): void {
     for (const [uid, address] of cluster) {
-      if (uid !== this.#uid) this.transport.addressBook.setAddress(uid, address);
+      if (uid !== this.#uid) this.#transport.addressBook.setAddress(uid, address);
     }
-    void this.transport.openSockets();
+    void this.#transport.openSockets();
     this.#checkListenAddress();
   }
 
   /** Debian and Ubuntu resolve a machine's own name to 127.0.1.1, a loopback address. */
   #checkListenAddress(): void {
-    if (this.#isLoopbackOnly) return;
-    const found = this.transport.findPeerBeyondLoopback();
+    if (this.#isLoopbackOnly || this.#receiver === null) return;
+    const found = this.#transport.findPeerBeyondLoopback();
     if (found === null) return;
     const [own, remote] = [found.own, found.remote].map(formatAddress);
-    this.onPeerBeyondLoopback(
-      `${this.#uid} cannot reach ${remote}, because it listens on the loopback address ${own}`,
-      formatAddress({ ...found.own, host: familyOf(found.own.host) === 6 ? '::' : '0.0.0.0' }),
-    );
+    this.#warn({
+      kind: 'loopback',
+      why: `${this.#uid} cannot reach ${remote}, because it listens on the loopback address ${own}`,
+      wildcard: formatAddress({
+        ...found.own,
+        host: familyOf(found.own.host) === 6 ? '::' : '0.0.0.0',
+      }),
+    });
   }
-
-  /** Called before a datagram is sent or read. A subclass may update the addresses here. */
-  protected beforeDatagram(): void {}
-
-  /** Called with the protocol version in each valid message of a peer. */
-  protected recordProtocolVersion(_peer: Uid, _version: number): void {}
 
   /** Traces the result of a DNS lookup. Does nothing until the server has started. */
   #traceLookup({ peer, address, why, againMs }: LookupReport): void {
     if (this.#receiver === null) return;
     const retryNote = againMs === null ? '' : `; it is looked up again in ${againMs / 1_000} s`;
     this.#turns.trace({ event: 'address', peer, address, why: `${why}${retryNote}` });
-    if (address === null) this.onLookupFailed(why);
+    if (address === null) this.#warn({ kind: 'lookup failed', why });
   }
 
   #sendErrorHandler(to: readonly Uid[], seq: number, prefix = ''): OnSendError {
@@ -407,7 +409,7 @@ export class UdpMessenger implements Messenger {
     if (this.#clusterName === null || !isClusterName(cluster)) return false;
     const mismatch = validateClusterName(cluster, this.#clusterName);
     if (mismatch === null) return false;
-    this.onOtherCluster(source);
+    this.#warn({ kind: 'other cluster', source });
     this.#reject(source, mismatch);
     return true;
   }
@@ -418,11 +420,11 @@ export class UdpMessenger implements Messenger {
     this.reply(client, { type: 'refused', requestId, why, master: null, isFinal: false });
   }
 
-  #reject(from: string, why: string, isFromServer = this.transport.addressBook.has(from)): void {
+  #reject(from: string, why: string, isFromServer = this.#transport.addressBook.has(from)): void {
     if (this.#receiver === null) return; // a server's trace must begin with its start event
     this.#turns.traceThrottled({ event: 'reject', from, why });
     if (isFromServer && this.#rejectionStreaks.add(from, performance.now())) {
-      this.onRejectionStreak(from, why);
+      this.#warn({ kind: 'keeps rejecting', source: from, why });
     }
   }
 }
@@ -455,7 +457,27 @@ export interface MessengerOptions {
   readonly lookup?: Lookup;
   /** Whether all servers are on this machine, so that long messages need not be fragmented. */
   readonly isLoopbackOnly?: boolean;
+  /** The class is an option, so that a plain server need not load it. */
+  readonly Tracker?: typeof MemberTracker | undefined;
+  /** Called in a turn, each time that the problem shows, from `deliverTo` on. */
+  readonly onWarning?: (warning: NetworkWarning) => void;
 }
+
+/** A problem of the network that needs a person. A `source` is a uid or an address. */
+export type NetworkWarning =
+  /** A message came from a server with other flags, or with another list of servers. */
+  | { readonly kind: 'other cluster'; readonly source: string }
+  /** A datagram from a peer's address has another key, or only one side has a key. */
+  | { readonly kind: 'other key'; readonly peer: Uid }
+  /** The lookup of a peer's host has failed. It is retried. */
+  | { readonly kind: 'lookup failed'; readonly why: string }
+  /**
+   * The server listens on a loopback address, and a peer is on another machine. `wildcard` is the
+   * address with which it would listen on every network.
+   */
+  | { readonly kind: 'loopback'; readonly why: string; readonly wildcard: string }
+  /** All recent messages of a server were rejected: the last for `why`. */
+  | { readonly kind: 'keeps rejecting'; readonly source: string; readonly why: string };
 
 const NO_KEY_REASON = 'it is sealed with a key (--key-file or PAXOS_KEY), and we have none';
 const NOT_UNDERSTOOD = 'this server does not understand the request';

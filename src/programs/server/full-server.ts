@@ -12,8 +12,8 @@ import { readStateOnDisk } from '../../io/disk/state-on-disk.ts';
 import type { ClusterMembers, ReplicaClass, ServerWarning } from '../../io/host/base-server.ts';
 import { HttpServer } from '../../io/http/server.ts';
 import type { Sink, Turns } from '../../io/turns.ts';
-import { FullMessenger } from '../../io/udp/full-messenger.ts';
-import type { UdpMessenger } from '../../io/udp/udp-messenger.ts';
+import { MemberTracker } from '../../io/udp/member-tracker.ts';
+import { UdpMessenger } from '../../io/udp/udp-messenger.ts';
 import type { ClientAnswers } from '../../layers/clients/answers.ts';
 import type { Vouching } from '../../layers/lost-disk/vouching.ts';
 import type { MasterLeases } from '../../master-strategy.ts';
@@ -83,7 +83,11 @@ export class FullServer extends PlainServer<ExtendedOptions> {
 
   protected override async openMessenger(turns: Turns): Promise<UdpMessenger> {
     const { uid, cluster } = this.options;
-    this.#messenger = await FullMessenger.open(uid, cluster, turns, this.options);
+    this.#messenger = await UdpMessenger.open(uid, cluster, turns, {
+      ...this.options,
+      Tracker: MemberTracker,
+      onWarning: (warning) => this.onNetworkWarning(warning),
+    });
     return this.#messenger;
   }
 

@@ -12,7 +12,7 @@ import { Turns } from '../../../src/io/turns.ts';
 import { createEnvelope } from '../../../src/io/udp/encrypted-envelope.ts';
 import { createSharedKey, NO_AUTHENTICATION } from '../../../src/io/udp/envelope.ts';
 import { Fragmenter, SAFE_DATAGRAM_BYTES } from '../../../src/io/udp/fragmentation.ts';
-import { FullMessenger } from '../../../src/io/udp/full-messenger.ts';
+import { MemberTracker } from '../../../src/io/udp/member-tracker.ts';
 import {
   isShortEnough,
   type MessengerOptions,
@@ -220,8 +220,8 @@ suite('A UdpMessenger', () => {
   test('lists a peer in unheard() until the protocol version of that peer is known', async (t) => {
     const port = await freePort();
     const cluster = parseCluster({ A: `${HOST}:${await freePort()}`, B: `${HOST}:${port}` });
-    const opened = await openCluster(t, cluster, { Messenger: FullMessenger });
-    const messenger = opened.messenger as FullMessenger;
+    const opened = await openCluster(t, cluster, { Tracker: MemberTracker });
+    const { messenger } = opened;
     assert.deepEqual(messenger.unheard(), ['B']);
     (await openCluster(t, cluster, {}, 'B')).messenger.send(['A'], HELLO);
     await opened.waitForEvents('receive', 1);
@@ -253,27 +253,30 @@ suite('A UdpMessenger', () => {
   });
 
   test('on loopback reports a new peer, only if it is on another machine', async (t) => {
-    const { messenger } = await openA(t, UNUSED_ADDRESS);
-    assert.ok(messenger instanceof UdpMessenger);
-    const report = t.mock.method(messenger, 'onPeerBeyondLoopback').mock;
+    const kinds: string[] = [];
+    const { messenger } = await openA(t, UNUSED_ADDRESS, {
+      onWarning: ({ kind }) => kinds.push(kind),
+    });
     const addPeer = (host: string) => messenger.setAddresses(new Map([['C', { host, port: 1 }]]));
     for (const own of Object.values(networkInterfaces()).flat()) {
       if (own?.family === 'IPv4') addPeer(own.address);
     }
-    assert.equal(report.callCount(), 0);
+    assert.deepEqual(kinds, []);
     addPeer('203.0.113.1');
-    assert.equal(report.callCount(), 1);
+    assert.deepEqual(kinds, ['loopback']);
   });
 
   test('on loopback reports a peer whose name later resolves to another machine', async (t) => {
     const hosts: string[] = [];
     const lookup = async (host: string) => (host === HOST ? [HOST] : hosts);
-    const { messenger, waitForEvents } = await openA(t, 'b.example:1', { lookup });
-    assert.ok(messenger instanceof UdpMessenger);
-    const report = t.mock.method(messenger, 'onPeerBeyondLoopback').mock;
+    const kinds: string[] = [];
+    const { waitForEvents } = await openA(t, 'b.example:1', {
+      lookup,
+      onWarning: ({ kind }) => kinds.push(kind),
+    });
     hosts.push('203.0.113.1');
     await waitForEvents('address', 1);
-    assert.equal(report.callCount(), 1);
+    assert.equal(kinds.filter((kind) => kind === 'loopback').length, 1);
   });
 
   test('accepts a peer at a new address once its host name resolves to it', async (t) => {
@@ -415,9 +418,7 @@ async function openPeer(t: TestContext) {
   };
 }
 
-interface Options extends Partial<MessengerOptions> {
-  readonly Messenger?: Pick<typeof UdpMessenger, 'open'>;
-}
+type Options = Partial<MessengerOptions>;
 
 /** Opens the messenger of server A, whose peer B is at this address, and records its events. */
 async function openA(t: TestContext, addressOfB: string, options: Options = {}) {
@@ -435,9 +436,7 @@ async function openCluster(t: TestContext, cluster: Cluster, options: Options = 
     emitter.emit('event');
   };
   const turns = new Turns(uid, [{ show, endTurn: () => {} }], assert.ifError);
-  const { Messenger = UdpMessenger, ...others } = options;
-  const opened = await Messenger.open(uid, cluster, turns, { faults: NO_FAULTS, ...others });
-  const messenger = opened as UdpMessenger;
+  const messenger = await UdpMessenger.open(uid, cluster, turns, { faults: NO_FAULTS, ...options });
   t.after(() => messenger.close());
 
   const received: string[] = [];
@@ -498,12 +497,12 @@ test('a messenger with isLoopbackOnly sends a long message as one datagram of JS
 
 test('a messenger reports a cluster mismatch even if the message type is unknown', async (t) => {
   const peer = await openPeer(t);
-  const { port, messenger, waitForEvents } = await openA(t, `${HOST}:${peer.port}`);
-  const sources: string[] = [];
-  messenger.onOtherCluster = (source) => sources.push(source);
+  const warnings: unknown[] = [];
+  const onWarning = (warning: unknown) => warnings.push(warning);
+  const { port, waitForEvents } = await openA(t, `${HOST}:${peer.port}`, { onWarning });
   peer.send(port, JSON.stringify({ seq: 1, type: 'foresee', cluster: 'A B with a store' }));
   await waitForEvents('reject', 1);
-  assert.deepEqual(sources, ['B']);
+  assert.deepEqual(warnings, [{ kind: 'other cluster', source: 'B' }]);
 });
 
 test('a messenger with isLoopbackOnly reassembles a fragmented message', async (t) => {

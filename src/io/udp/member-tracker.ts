@@ -1,7 +1,7 @@
 /**
- * The messenger of a `FullServer`. It follows the addresses in the chain when the members change,
- * and tracks the peers' protocol versions, so that a store can refuse a command that some peer
- * cannot execute.
+ * Tracks the other servers for the messenger of a server with extensions. It follows the addresses
+ * in the chain when the members change, and records the peers' protocol versions, so that a store
+ * can refuse a command that some peer cannot execute.
  */
 
 import type { Uid } from '../../composable-paxos.ts';
@@ -18,8 +18,7 @@ import {
   splitAddress,
 } from '../cluster.ts';
 import type { Turns } from '../turns.ts';
-import type { PeerCheck } from './peer-check.ts';
-import { type MessengerOptions, type Receiver, UdpMessenger } from './udp-messenger.ts';
+import type { Receiver, UdpMessenger } from './udp-messenger.ts';
 
 type Members = Readonly<Record<Uid, { readonly address: string }>>;
 
@@ -33,7 +32,8 @@ declare module './udp-messenger.ts' {
 /** A server that has not answered for this long is assumed to be down. */
 const ANSWER_TIMEOUT_MS = 3_000;
 
-export class FullMessenger extends UdpMessenger {
+export class MemberTracker {
+  readonly #messenger: UdpMessenger;
   readonly #uid: Uid;
   /** The address of each server, as listed in the cluster file. */
   readonly #configuredAddresses: Cluster;
@@ -49,33 +49,23 @@ export class FullMessenger extends UdpMessenger {
   /** When the peers of unknown version were first asked for, or null if they never were. */
   #firstAskedAtMs: number | null = null;
 
-  protected constructor(
+  constructor(
+    messenger: UdpMessenger,
     uid: Uid,
     cluster: Cluster,
     listenAddresses: readonly Address[],
     turns: Turns,
-    options: MessengerOptions,
   ) {
-    super(uid, cluster, listenAddresses, turns, options);
+    this.#messenger = messenger;
     this.#uid = uid;
     this.#configuredAddresses = cluster;
     this.#listenAddresses = listenAddresses;
     this.#turns = turns;
   }
 
-  static override async open(
-    uid: Uid,
-    cluster: Cluster,
-    turns: Turns,
-    options: MessengerOptions,
-  ): Promise<FullMessenger> {
-    // biome-ignore lint/complexity/noThisInStatic: the base method needs the subclass
-    return (await super.open(uid, cluster, turns, options)) as FullMessenger;
-  }
-
-  override deliverTo(receiver: Receiver, check: PeerCheck | null = null): void {
+  /** Reads the membership from `receiver` from now on. */
+  follow(receiver: Receiver): void {
     this.#receiver = receiver;
-    super.deliverTo(receiver, check);
   }
 
   /** Returns the members whose protocol version is known to be below `minVersion`. */
@@ -103,29 +93,26 @@ export class FullMessenger extends UdpMessenger {
     return silentPeers;
   }
 
-  protected override recordProtocolVersion(peer: Uid, version: number): void {
+  recordProtocolVersion(peer: Uid, version: number): void {
     this.#peerVersions.set(peer, version);
   }
 
   /** Adds the members to a report, because a waiting peer may have missed a change. */
-  override sendStorageMessage(to: Uid, message: StorageMessage): void {
+  withMembers(message: StorageMessage): StorageMessage {
     const members = message.voters && this.#members;
-    super.sendStorageMessage(to, { ...message, ...(members && { members }) });
+    return { ...message, ...(members && { members }) };
   }
 
   /** Takes from a report the address of each voter that this server must ask, but does not know. */
-  protected override afterStorageMessage({ members }: DatagramFields): void {
+  learnAddresses({ members }: DatagramFields): void {
     if (!isRoster(members, ANY_UID)) return;
-    const isNeeded = (uid: Uid) => this.waitsFor().includes(uid) && !this.#members?.[uid];
+    const isNeeded = (uid: Uid) =>
+      this.#messenger.waitsFor().includes(uid) && !this.#members?.[uid];
     this.#setAddressesOf(Object.entries(members).filter(([uid]) => isNeeded(uid)));
   }
 
-  protected override beforeDatagram(): void {
-    this.applyMembership();
-  }
-
   /** Applies the addresses in the chain. They override the cluster file, unless they are stale. */
-  protected applyMembership(): void {
+  applyMembership(): void {
     const members = this.#members;
     if (members === null || members === this.#appliedMembers) return;
     if (this.#appliedMembers === null) this.#staleAddresses = this.#findStaleAddresses(members);
@@ -141,7 +128,7 @@ export class FullMessenger extends UdpMessenger {
       const { host, port } = splitAddress(address);
       return [uid, { host: canonicalHost(host), port }] as const;
     });
-    this.setAddresses(new Map(addresses));
+    this.#messenger.setAddresses(new Map(addresses));
   }
 
   /**
