@@ -12,7 +12,8 @@ import {
 } from '../io/cli/failure.ts';
 import { describeRepair, describeResolvedConflict } from '../io/disk/changed-files.ts';
 import type { StateFile } from '../io/disk/state-directory.ts';
-import type { BaseOptions, ServerWarning } from '../io/host/base-server.ts';
+import type { ReplicaOptions } from '../io/host/host.ts';
+import type { ServerWarning } from '../io/host/warnings.ts';
 import { WrongStorageError } from '../layers/lost-disk/storage-ids.ts';
 import type { Doubt } from '../layers/lost-disk/vouching.ts';
 import { STATE_IS_MISSING } from '../state.ts';
@@ -73,7 +74,7 @@ export function explainError(defaultCode: NodeErrorCode, error: unknown): NodeEr
 }
 
 /** Explains an error that stops a node after it has bound its port. */
-export function explainFailure(error: unknown, options: BaseOptions): NodeError {
+export function explainFailure(error: unknown, options: ReplicaOptions): NodeError {
   if (error instanceof WrongStorageError) return explainWrongStorage(error, options);
   // With the port bound, only files cause a `Failure`.
   if (error instanceof Failure || error instanceof NodeError) return explainError('STORAGE', error);
@@ -84,7 +85,7 @@ export function explainFailure(error: unknown, options: BaseOptions): NodeError 
 }
 
 /** Explains why a node cannot start from its state file. */
-export function explainState(error: unknown, file: StateFile, options: BaseOptions): NodeError {
+export function explainState(error: unknown, file: StateFile, options: ReplicaOptions): NodeError {
   const why = describeError(error);
   const explain = (code: NodeErrorCode, ...advice: string[]) => {
     const message = [`the state file ${file.path} cannot be used: ${why}`, ...advice].join('. ');
@@ -111,7 +112,11 @@ export function explainState(error: unknown, file: StateFile, options: BaseOptio
 }
 
 /** Explains why a node cannot start with its file of storage ids, at `path`. */
-export function explainStorageIds(error: unknown, path: string, options: BaseOptions): NodeError {
+export function explainStorageIds(
+  error: unknown,
+  path: string,
+  options: ReplicaOptions,
+): NodeError {
   if (error instanceof Failure) {
     return explainFailure(error, options);
   }
@@ -121,7 +126,7 @@ export function explainStorageIds(error: unknown, path: string, options: BaseOpt
   return new NodeError('STORAGE', message, { cause: error });
 }
 
-function explainWrongStorage(error: WrongStorageError, options: BaseOptions): NodeError {
+function explainWrongStorage(error: WrongStorageError, options: ReplicaOptions): NodeError {
   const { uid, stateDirectory } = options;
   const reset =
     'To give up the data, or if no command was ever answered, stop all nodes, and set aside the ' +
@@ -141,7 +146,7 @@ export function describeMissingVote(uid: Uid, peers: readonly Uid[]): string {
   return `node ${uid} has no vote until ${formatList(peers)} can vouch for its state`;
 }
 
-function explainWait(doubt: Doubt, peers: readonly Uid[], { uid }: BaseOptions): NodeError {
+function explainWait(doubt: Doubt, peers: readonly Uid[], { uid }: ReplicaOptions): NodeError {
   const override =
     doubt === 'new'
       ? `If ${uid} has never voted, newCluster: true`
@@ -150,7 +155,7 @@ function explainWait(doubt: Doubt, peers: readonly Uid[], { uid }: BaseOptions):
   return new NodeError('UNAVAILABLE', `${describeMissingVote(uid, peers)}. ${advice}`);
 }
 
-function adviceToRejoin({ uid, cluster }: BaseOptions): string {
+function adviceToRejoin({ uid, cluster }: ReplicaOptions): string {
   const { size } = cluster;
   if (quorumOf(size) === size) return `A cluster of ${size} cannot replace a lost state`;
   return (
@@ -184,7 +189,7 @@ export function explainTimeout(
 }
 
 /** Explains a problem that does not stop the node. Returns null if nobody needs to act. */
-export function explainWarning(warning: ServerWarning, options: BaseOptions): NodeError | null {
+export function explainWarning(warning: ServerWarning, options: ReplicaOptions): NodeError | null {
   const { uid } = options;
   switch (warning.kind) {
     case 'other cluster':

@@ -12,7 +12,7 @@ import {
   parseCluster,
   withOrigin,
 } from '../io/cluster.ts';
-import type { BaseOptions } from '../io/host/base-server.ts';
+import type { ReplicaOptions } from '../io/host/host.ts';
 import { createSharedKey } from '../io/udp/envelope.ts';
 import { isRecord } from '../validation/shapes.ts';
 import type { NodeError, NodeOptions } from './layers/api.ts';
@@ -21,7 +21,7 @@ import { explainError } from './node-errors.ts';
 
 export type OptionsWithoutMachine = Omit<NodeOptions<unknown, unknown, unknown>, 'machine'>;
 
-export interface ParsedNodeOptions extends BaseOptions {
+export interface ParsedNodeOptions extends ReplicaOptions {
   /** Null for the default. */
   readonly leaseMs: number | null;
   readonly onWarning: (warning: NodeError) => void;

@@ -42,8 +42,8 @@ import { RecentOutcomes } from './layers/recent-outcomes.ts';
 import { embeddedReplica, OWN_PROGRAM } from './layers/replica.ts';
 import { type BacklogPolicy, keepChanges, keepLatest, Subscribers } from './layers/subscribers.ts';
 import { describeMissingVote, explainTimeout } from './node-errors.ts';
+import { NodeHost } from './node-host.ts';
 import { MachineWarnings } from './node-machine-warnings.ts';
-import { NodeServer } from './node-server.ts';
 import { shareSignal } from './node-signal.ts';
 import { isKnownAsStrict } from './node-strict-mode.ts';
 
@@ -123,7 +123,7 @@ class EmbeddedNode {
   readonly #listenerQueue = new ListenerQueue(SUBSCRIBER_CLOCK);
   readonly states = this.#createSubscribers<LocalState<unknown>>('subscribe', keepLatest);
   readonly statuses = this.#createSubscribers<NodeStatus>('subscribeToStatus', keepChanges);
-  readonly #server: NodeServer;
+  readonly #host: NodeHost;
   readonly #machine: MachineDefinition;
   readonly #checksMutation: boolean;
   readonly #warnings: MachineWarnings;
@@ -141,7 +141,7 @@ class EmbeddedNode {
   #onStopped!: (failure: NodeError | null) => void;
 
   constructor(options: NodeOptions<unknown, unknown, unknown>) {
-    this.#server = new NodeServer(options, {
+    this.#host = new NodeHost(options, {
       wrapMessenger: (messenger) => this.#interceptReplies(messenger),
       onStarted: (replica) => {
         this.#replica = replica as EmbeddedReplica;
@@ -152,11 +152,11 @@ class EmbeddedNode {
     });
     const machine = defineMachine(options.machine);
     this.#checksMutation = !isKnownAsStrict(machine);
-    const warn = (warning: NodeError) => this.#server.warnOfProgram(warning);
+    const warn = (warning: NodeError) => this.#host.warnOfProgram(warning);
     this.#warnings = new MachineWarnings(warn);
     this.#warnings.checkInitial(options.machine.initial);
     this.#machine = { ...machine, onApplied: (step) => this.#warnings.checkStep(step) };
-    const { uid, uids } = this.#server;
+    const { uid, uids } = this.#host;
     this.#clients = new SessionPool(
       () => uids,
       () => uid,
@@ -169,10 +169,10 @@ class EmbeddedNode {
   }
 
   async start(): Promise<void> {
-    const warn = (warning: NodeError) => this.#server.warn(warning);
+    const warn = (warning: NodeError) => this.#host.warn(warning);
     const { states, statuses } = this;
     const program = { outcomes: this.#outcomes, states, statuses, warn };
-    await this.#server.start(embeddedReplica(this.#machine, program));
+    await this.#host.start(embeddedReplica(this.#machine, program));
   }
 
   async propose(command: unknown, options: ProposeOptions = {}): Promise<unknown> {
@@ -233,7 +233,7 @@ class EmbeddedNode {
       const timeout = setTimeout(() => this.#clients.giveUp(), CLOSE_TIMEOUT_MS);
       await Promise.all(this.#openCalls);
       clearTimeout(timeout);
-      await this.#server.close();
+      await this.#host.close();
       this.#markAsStopped(null); // no effect after a failure
     })();
     return this.#closing;
@@ -291,7 +291,7 @@ class EmbeddedNode {
 
   /** Returns why a call got no answer. `answeredBefore` is `#answeredCalls` when it began. */
   #explain({ signal }: CallOptions, answeredBefore: number): { why: string; cause: unknown } {
-    const { uid, uids, latestWarning } = this.#server;
+    const { uid, uids, latestWarning } = this.#host;
     if (signal?.aborted) return { why: 'the call was aborted', cause: signal.reason };
     if (this.#failure !== null) return { why: this.#failure.message, cause: this.#failure };
     if (this.#closing !== null) return { why: `node ${uid} is closed`, cause: undefined };
@@ -305,14 +305,14 @@ class EmbeddedNode {
 
   #sendToReplica(message: ClientMessage): void {
     if (message.type === 'request') this.#sentRequests.add(message.requestId);
-    this.#server.turns.run(() => this.#replica.receiveFromClient(OWN_PROGRAM, message));
+    this.#host.turns.run(() => this.#replica.receiveFromClient(OWN_PROGRAM, message));
   }
 
   #interceptReplies(messenger: Messenger): Messenger {
     this.#messenger = messenger;
     return messengerWith(messenger, {
       reply: (to, reply) => {
-        if (to === OWN_PROGRAM) this.#clients.receive(this.#server.uid, reply);
+        if (to === OWN_PROGRAM) this.#clients.receive(this.#host.uid, reply);
         else messenger.reply(to, reply);
       },
     });
@@ -321,7 +321,7 @@ class EmbeddedNode {
   #fail(error: NodeError): void {
     this.#failure = error;
     this.#clients.giveUp();
-    this.#server.warn(error); // the program may have no call open, and may not await `stopped`
+    this.#host.warn(error); // the program may have no call open, and may not await `stopped`
     this.#markAsStopped(error);
   }
 
@@ -338,7 +338,7 @@ class EmbeddedNode {
     return new Subscribers(this.#listenerQueue, policy, (cause) => {
       const why = messageOf(cause);
       const message = `a listener of ${method} has failed, and stays subscribed: ${why}`;
-      this.#server.warnOfProgram(new NodeError('INVALID_OPTIONS', message, { cause }));
+      this.#host.warnOfProgram(new NodeError('INVALID_OPTIONS', message, { cause }));
     });
   }
 }

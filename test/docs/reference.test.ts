@@ -67,7 +67,7 @@ test('the commands page lists the exit codes that the code defines', () => {
     codes.push(...names.map((name) => evaluateConstant(file, name)));
   }
   const signalBase = evaluateConstant(
-    'src/programs/server/plain-server.ts',
+    'src/programs/server/process-host.ts',
     'SIGNAL_EXIT_CODE_BASE',
   );
   assert.deepEqual(firstColumn(readTable(COMMANDS, 'exit-codes')), [

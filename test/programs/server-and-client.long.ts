@@ -243,12 +243,13 @@ suite('Server shutdown', () => {
     const file = join(cluster.directory, 'leaving.mjs');
     const source = `
       import { PlainReplica } from "./src/simulator/world/replicas.ts";
-      import { parseCommandLine } from "./src/programs/server/flags.ts";
-      import { toPlainOptions } from "./src/programs/server/plain-options.ts";
-      import { PlainServer } from "./src/programs/server/plain-server.ts";
-      const options = toPlainOptions(parseCommandLine(process.argv.slice(2)));
-      await new (class extends PlainServer { onStarted() { this.leave(); } })(options)
-        .run(class extends PlainReplica { retire() {} });`;
+      import { openReplica } from "./src/io/host/open-replica.ts";
+      import { main, ProcessHost } from "./src/programs/server/main.ts";
+      await main(async (options) => {
+        const host = new ProcessHost(options);
+        await openReplica(class extends PlainReplica { retire() {} }, options, host);
+        host.leave();
+      });`;
     await transpileText(source, file);
     const program = new Program(file, cluster.server('A').commandLine());
     await program.waitForOutput(/no longer a member/);

@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { validateClusterName } from '../../src/datagrams.ts';
 import { DEFAULT_WINDOW_MS } from '../../src/heartbeat-strategy.ts';
-import type { ReplicaClass, ServerWarning } from '../../src/io/host/base-server.ts';
+import type { ReplicaClass } from '../../src/io/host/host.ts';
 import { watchLapses } from '../../src/io/host/lease-lapses.ts';
+import type { ServerWarning } from '../../src/io/host/warnings.ts';
 import { ELECTION_JITTER_MS, LEASE_WINDOW_MS } from '../../src/master-strategy.ts';
-import { PlainServer } from '../../src/programs/server/plain-server.ts';
+import { addLayers } from '../../src/programs/server/main.ts';
 import { adviceForWarning } from '../../src/programs/server/startup-errors.ts';
 import { HeartbeatReplica, MasterReplica } from '../../src/simulator/world/replicas.ts';
 import { buildDiagram, findFirstViolations } from '../../src/trace/diagram/diagram.ts';
@@ -107,9 +108,9 @@ test('--lease wins over the window of a subclass, which wins over the default', 
   assert.deepEqual([statedWindows(null), statedWindows(3_000)], [[2_000], [3_000]]);
 });
 
-test('--heartbeats refuses a replica class that has no heartbeats', async () => {
-  const server = new PlainServer(readServerOptions(['A', '--heartbeats']));
-  await assert.rejects(server.run(MasterReplica), /needs the layer Heartbeat/);
+test('--heartbeats refuses a replica class that has no heartbeats', () => {
+  const options = { ...readServerOptions(['A', '--heartbeats']), extensions: null };
+  assert.throws(() => addLayers(MasterReplica, options), /needs the layer Heartbeat/);
 });
 
 test('--heartbeats implies --master, and --lease needs it and a valid window', () => {

@@ -4,7 +4,7 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Doubt } from '../../layers/lost-disk/vouching.ts';
 
 export interface WaitOptions {
-  /** A server replaces this path with that of the directory which it locks. */
+  /** Pass `isQuorumEnough` the real path of the directory that the server has locked. */
   readonly stateDirectory: string;
   /** The operator's word that this server has never voted. */
   readonly isNewCluster: boolean;

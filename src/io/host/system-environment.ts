@@ -14,25 +14,28 @@ const PROGRAM_BYTES = 14_000_000;
 /** The minimum memory budget, so that a server with a tiny heap is still usable. */
 const MIN_MEMORY_BYTES = 4_000_000;
 
+export interface EnvironmentExtras extends Pick<Environment, 'leaseMs' | 'onLeaseLapsed'> {
+  /** The addresses of the members. */
+  readonly cluster?: Cluster;
+  /** Stops the server if a layer makes an invalid link. */
+  readonly linkCheck?: LinkCheck;
+  /** Called with each event of the replica. Unlike a sink, it does not turn tracing on. */
+  readonly onEvent?: (event: ReplicaEvent) => void;
+}
+
 export class SystemEnvironment implements Environment {
   readonly clock: Clock;
   readonly messenger: Messenger;
   readonly storage: Storage;
   readonly places: Readonly<Record<Uid, string>>;
   readonly memoryBytes = Math.max(MIN_MEMORY_BYTES, oldSpaceBytes() - PROGRAM_BYTES);
-  /** Stops the server if a layer makes an invalid link. */
-  linkCheck: LinkCheck | null = null;
-  /** Called with each event of the replica. Unlike a sink, it does not turn tracing on. */
-  onEvent: (event: ReplicaEvent) => void = () => {};
-  /** Called when the replica begins to load its state. */
-  beforeLoad: () => void = () => {};
-  /** Called before each save. It may throw to prevent the save. */
-  beforeSave: () => void = () => {};
-  leaseMs: number | null = null;
-  onLeaseLapsed: (windowMs: number, neededMs: number) => void = () => {};
+  readonly leaseMs: number | null;
+  readonly onLeaseLapsed: (windowMs: number, neededMs: number) => void;
   readonly #turns: Turns;
+  readonly #extras: EnvironmentExtras;
 
-  constructor(turns: Turns, messenger: Messenger, file: Storage, cluster: Cluster = new Map()) {
+  constructor(turns: Turns, messenger: Messenger, file: Storage, extras: EnvironmentExtras = {}) {
+    const { cluster = [], linkCheck, leaseMs = null, onLeaseLapsed = () => {} } = extras;
     const addresses = [...cluster].map(([uid, address]) => [uid, formatAddress(address)]);
     this.places = Object.fromEntries(addresses);
     this.clock = {
@@ -42,18 +45,17 @@ export class SystemEnvironment implements Environment {
     };
     this.messenger = messenger;
     this.storage = {
-      load: () => {
-        this.beforeLoad();
-        return file.load();
-      },
+      load: () => file.load(),
       save: (state) => {
-        this.linkCheck?.checkState(state);
-        this.beforeSave();
+        linkCheck?.checkState(state);
         file.save(state);
         if (turns.hasSinks) turns.trace(savedEvent(state));
       },
     };
+    this.leaseMs = leaseMs;
+    this.onLeaseLapsed = onLeaseLapsed;
     this.#turns = turns;
+    this.#extras = extras;
   }
 
   random(): number {
@@ -61,8 +63,8 @@ export class SystemEnvironment implements Environment {
   }
 
   trace(event: ReplicaEvent): void {
-    this.linkCheck?.checkEvent(event);
+    this.#extras.linkCheck?.checkEvent(event);
     this.#turns.trace(event);
-    this.onEvent(event);
+    this.#extras.onEvent?.(event);
   }
 }

@@ -6,7 +6,7 @@ import { AsyncClient } from '../../io/client/async-client.ts';
 import { ClientNetwork } from '../../io/client/client-network.ts';
 import { formatRefusal } from '../../io/client/refusal-text.ts';
 import { type Address, addressOf, formatAddress, parseAddress } from '../../io/cluster.ts';
-import type { ClusterMembers } from '../../io/host/base-server.ts';
+import type { ClusterMembers } from '../../io/host/host.ts';
 import { createEnvelope } from '../../io/udp/encrypted-envelope.ts';
 import { hintForNoAnswer } from '../../io/udp/no-answer.ts';
 import { newNameFor } from '../../layers/lost-disk/new-name.ts';

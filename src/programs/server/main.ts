@@ -1,27 +1,51 @@
-/** The command line of `server.ts`: reads the flags, and runs a server. */
+/** The steps of `server.ts` before `openReplica`: reads the flags, and adds the layers for them. */
 
-import { withStackIfUnexpected } from '../../io/cli/failure.ts';
+import { UsageError, withStackIfUnexpected } from '../../io/cli/failure.ts';
 import { runProgram } from '../../io/cli/program.ts';
-import type { ReplicaClass } from '../../io/host/base-server.ts';
+import type { ReplicaClass } from '../../io/host/host.ts';
+import type { ClientAnswers } from '../../layers/clients/answers.ts';
+import { LeaderTracking } from '../../layers/clients/tracking.ts';
+import type { MasterLeases } from '../../master-strategy.ts';
+import type { Constructor } from '../../replicated-value.ts';
 import { parseCommandLine } from './flags.ts';
-import { type PlainOptions, toPlainOptions } from './plain-options.ts';
-import { PlainServer } from './plain-server.ts';
+import { toPlainOptions } from './plain-options.ts';
+import type { ServerOptions } from './process-host.ts';
+
+export { ProcessHost } from './process-host.ts';
+
+const NO_HEARTBEATS_MESSAGE =
+  '--heartbeats needs the layer HeartbeatLeases, which this server does not have: compose it in ' +
+  'place of MasterLeases, as HeartbeatReplica in server.ts does, or use --master';
+
+/** Passes the command line's options to `start`. If either step fails, prints why, and exits. */
+export function main(start: (options: ServerOptions) => Promise<unknown>): Promise<void> {
+  return runProgram(async (args) => {
+    try {
+      await start(await readOptions(args));
+    } catch (error) {
+      throw withStackIfUnexpected(error);
+    }
+  });
+}
+
+/** Loads the code of parts II and III only if one of their flags is given. */
+async function readOptions(args: readonly string[]): Promise<ServerOptions> {
+  const commandLine = parseCommandLine(args);
+  if (!commandLine.needsExtensions) return { ...toPlainOptions(commandLine), extensions: null };
+  const { withExtensions } = await import('./extensions.ts');
+  return withExtensions(commandLine);
+}
 
 /**
- * Runs a server with the class that `replicaFor` selects. The code of parts II and III is loaded
- * only if one of their flags is given.
+ * Returns `Stack` with the layers that the flags need, unless it has them already. Throws a
+ * `UsageError` if such a layer cannot be added.
  */
-export function main(replicaFor: (options: PlainOptions) => ReplicaClass): Promise<void> {
-  const runServer = async (args: readonly string[]) => {
-    const commandLine = parseCommandLine(args);
-    if (!commandLine.needsExtensions) {
-      const options = toPlainOptions(commandLine);
-      return new PlainServer(options).run(replicaFor(options));
-    }
-    const { runWithAllFlags } = await import('./run-server.ts');
-    await runWithAllFlags(commandLine, replicaFor);
-  };
-  return runProgram((args) =>
-    runServer(args).catch((error) => Promise.reject(withStackIfUnexpected(error))),
-  );
+export function addLayers(Stack: ReplicaClass, options: ServerOptions): ReplicaClass {
+  const { extensions, hasHeartbeats, isMaster } = options;
+  let Replica = extensions?.selectStack(Stack) ?? Stack;
+  if (hasHeartbeats && !Replica.sendsHeartbeats) throw new UsageError(NO_HEARTBEATS_MESSAGE);
+  if (isMaster && !Replica.tracksLeader) {
+    Replica = LeaderTracking(Replica as Constructor<MasterLeases & ClientAnswers>);
+  }
+  return extensions?.addOuterLayers(Replica) ?? Replica;
 }

@@ -8,7 +8,7 @@
 
 import { leaderlessReplicaFor } from '../../epaxos/replicas.ts';
 import { UsageError } from '../../io/cli/failure.ts';
-import type { ReplicaClass } from '../../io/host/base-server.ts';
+import type { ReplicaClass } from '../../io/host/host.ts';
 import { HeartbeatReplica, MasterReplica, PlainReplica } from '../../layers/default-replicas.ts';
 import { type KindOptions, TRAITS } from '../../store/modes.ts';
 import { selectReplicaClass } from '../../store/replicas.ts';

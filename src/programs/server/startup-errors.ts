@@ -23,7 +23,7 @@ import { describeMissingFlag, isReplaced, statePathsOf } from '../../io/disk/ext
 import { readJsonState } from '../../io/disk/json-state-file.ts';
 import { FilesTakenError } from '../../io/disk/own-files.ts';
 import type { StateFile } from '../../io/disk/state-directory.ts';
-import type { ServerWarning } from '../../io/host/base-server.ts';
+import type { ServerWarning } from '../../io/host/warnings.ts';
 import { WrongStorageError } from '../../layers/lost-disk/storage-ids.ts';
 import type { Doubt } from '../../layers/lost-disk/vouching.ts';
 import { STATE_IS_MISSING } from '../../state.ts';

@@ -5,7 +5,7 @@ import type { ClientAddress } from '../../../src/environment.ts';
 import { ClientNetwork } from '../../../src/io/client/client-network.ts';
 import { parseCluster } from '../../../src/io/cluster.ts';
 import { createEnvelope } from '../../../src/io/udp/encrypted-envelope.ts';
-import { NodeServer } from '../../../src/library/node-server.ts';
+import { NodeHost } from '../../../src/library/node-host.ts';
 import type { ClientMessage } from '../../../src/messages.ts';
 import type { Constructor, ReplicatedValue } from '../../../src/replicated-value.ts';
 import { MembersStoreReplica, StoreReplica } from '../../../src/store/replicas.ts';
@@ -30,7 +30,7 @@ for (const [title, Replica, expected] of [
       }
     }
     const options = { uid: 'A', cluster, stateDirectory: temporaryDirectory(t) };
-    const server = new NodeServer(options, { onFailure: assert.ifError });
+    const server = new NodeHost(options, { onFailure: assert.ifError });
     await network.run(server.start(Counting));
     const opened = ClientNetwork.open(parseCluster(cluster), createEnvelope(null), () => {});
     const client = await network.run(opened);
@@ -50,7 +50,7 @@ test('findAddress keeps asking a server whose answers are lost', async (t) => {
     }
   }
   const options = { uid: 'A', cluster, stateDirectory: temporaryDirectory(t) };
-  const server = new NodeServer(options, { onFailure: assert.ifError });
+  const server = new NodeHost(options, { onFailure: assert.ifError });
   await network.run(server.start(Silent));
   const opened = ClientNetwork.open(parseCluster(cluster), createEnvelope(null), () => {});
   const client = await network.run(opened);

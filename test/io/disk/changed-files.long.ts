@@ -11,18 +11,16 @@ import { basename, dirname, join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { MAX_REMEMBERED_CLIENTS } from '../../../src/chain.ts';
-import type { Environment, Storage } from '../../../src/environment.ts';
+import type { Environment, Messenger, Storage } from '../../../src/environment.ts';
 import { LeaderlessReplica } from '../../../src/epaxos/replicas.ts';
 import { isConflictResolved } from '../../../src/io/disk/changed-files.ts';
 import { JournalFile } from '../../../src/io/disk/journal-file.ts';
 import { journalFormat } from '../../../src/io/disk/journal-format.ts';
 import { JsonStateFile, withChecksum } from '../../../src/io/disk/json-state-file.ts';
 import { readStateOnDisk } from '../../../src/io/disk/state-on-disk.ts';
-import {
-  type BaseOptions,
-  BaseServer,
-  type ServerWarning,
-} from '../../../src/io/host/base-server.ts';
+import type { Host, ReplicaOptions, RunningServer } from '../../../src/io/host/host.ts';
+import { openReplica } from '../../../src/io/host/open-replica.ts';
+import type { ServerWarning } from '../../../src/io/host/warnings.ts';
 import { parseNodeOptions } from '../../../src/library/node-options.ts';
 import { ReplicatedValue } from '../../../src/replicated-value.ts';
 import type { ReplicaClass } from '../../../src/simulator/world/machine.ts';
@@ -221,25 +219,32 @@ class ScriptedReplica extends ReplicatedValue {
   }
 }
 
-class Server extends BaseServer<BaseOptions> {
-  readonly turns = this.createTurns([]);
+class Server implements Host {
+  readonly sinks = [];
+  readonly options: ReplicaOptions;
   readonly system = { ...WITHOUT_FSYNC };
   readonly repairedPaths: string[] = [];
-  readonly idPath = join(this.options.stateDirectory, 'A.ids');
+  readonly idPath: string;
   path = '';
   hasFailed = false;
   error: unknown;
   readonly #t: TestContext;
   readonly #kind: Kind;
   #replica!: ScriptedReplica;
+  #server!: RunningServer;
   #onStopped = () => {};
 
   constructor(t: TestContext, kind: Kind, port: number) {
     const cluster = { A: `127.0.0.1:${port}` };
-    super(parseNodeOptions({ uid: 'A', cluster, stateDirectory: temporaryDirectory(t) }));
+    const stateDirectory = fs.realpathSync(temporaryDirectory(t));
+    this.options = parseNodeOptions({ uid: 'A', cluster, stateDirectory });
+    this.idPath = join(stateDirectory, 'A.ids');
     this.#t = t;
     this.#kind = kind;
-    t.after(() => this.turns.fail(new Error('the test has ended')));
+  }
+
+  get turns() {
+    return this.#server.turns;
   }
 
   static async withOwnState(t: TestContext, kind: Kind): Promise<Server> {
@@ -258,7 +263,7 @@ class Server extends BaseServer<BaseOptions> {
   }
 
   async #start(): Promise<string | undefined> {
-    this.#replica = (await this.startReplica(ScriptedReplica, this.turns)) as ScriptedReplica;
+    this.#replica = (await openReplica(ScriptedReplica, this.options, this)) as ScriptedReplica;
     const states = Object.entries(this.#kind.states);
     return states.find(([, state]) => isDeepStrictEqual(state, this.#replica.loaded))?.[0];
   }
@@ -270,7 +275,7 @@ class Server extends BaseServer<BaseOptions> {
   stop(): Promise<void> {
     return new Promise((resolve) => {
       this.#onStopped = resolve;
-      this.retireReplica(this.turns, resolve);
+      this.#server.close(resolve);
     });
   }
 
@@ -300,8 +305,8 @@ class Server extends BaseServer<BaseOptions> {
     return Object.fromEntries(names.map((name) => [name, read(name)]));
   }
 
-  protected override get stateFile() {
-    const file = new this.#kind.File(this.options.stateDirectory, 'A', this.system);
+  openStateFile(directory: string) {
+    const file = new this.#kind.File(directory, 'A', this.system);
     this.path = file.path;
     // Without its save counts, a saved state equals the one that another program writes.
     const save = file.save.bind(file);
@@ -309,14 +314,22 @@ class Server extends BaseServer<BaseOptions> {
     return file;
   }
 
-  protected override explainStorageIdError = (error: unknown) => error;
-  protected override explainStateError = (error: unknown) => error;
+  onReady(server: RunningServer): void {
+    this.#server = server;
+    this.#t.after(() => server.turns.fail(new Error('the test has ended')));
+  }
 
-  protected override onServerWarning(warning: ServerWarning): void {
+  connect = async (socket: Messenger) => socket;
+  onStarted = () => {};
+  onVouched = () => {};
+  explainStorageIdError = (error: unknown) => error;
+  explainStateError = (error: unknown) => error;
+
+  onWarning(warning: ServerWarning): void {
     if (warning.kind === 'repaired') this.repairedPaths.push(warning.path);
   }
 
-  protected override onTurnFailed(error: unknown): void {
+  onFailure(error: unknown): void {
     this.error = error;
     this.hasFailed = true;
     this.#onStopped();

@@ -11,8 +11,8 @@ import { createEnvelope } from '../../../src/io/udp/encrypted-envelope.ts';
 import { createSharedKey } from '../../../src/io/udp/envelope.ts';
 import { UdpTransport } from '../../../src/io/udp/udp-transport.ts';
 import { startNode } from '../../../src/library/exports/index.ts';
+import { NodeHost } from '../../../src/library/node-host.ts';
 import type { OptionsWithoutMachine } from '../../../src/library/node-options.ts';
-import { NodeServer } from '../../../src/library/node-server.ts';
 import type { Constructor, ReplicatedValue } from '../../../src/replicated-value.ts';
 import { MasterReplica, PlainReplica } from '../../../src/simulator/world/replicas.ts';
 import { FakeNetwork } from '../../support/fake-network.ts';
@@ -53,7 +53,7 @@ const KINDS: Readonly<Record<string, Start>> = {
 
 function serverOf(Replica: Constructor<ReplicatedValue>, mayMove = false): Start {
   return async (options, client) => {
-    const server = new NodeServer(options, { onFailure: assert.ifError });
+    const server = new NodeHost(options, { onFailure: assert.ifError });
     await server.start(Replica);
     const write = async () => {
       const { outcome } = await new AsyncClient(client).sendRequest(

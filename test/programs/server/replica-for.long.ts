@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { LeaderlessReplica } from '../../../src/epaxos/replicas.ts';
-import type { ReplicaClass } from '../../../src/io/host/base-server.ts';
+import type { ReplicaClass } from '../../../src/io/host/host.ts';
 import { LOOPBACK } from '../../../src/io/processes/free-port.ts';
 import { replicaFor } from '../../../src/programs/server/replica-for.ts';
 import type { Constructor } from '../../../src/replicated-value.ts';

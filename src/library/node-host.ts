@@ -1,14 +1,15 @@
 /**
- * Runs one server inside a user's program, where `PlainServer` runs one as a process. It keeps its
- * state in a journal, and reports every problem as a `NodeError`.
+ * Hosts a server inside a user's program, for `startNode`. It keeps the state in a journal, and
+ * reports every problem as a `NodeError`.
  */
 import type { Uid } from '../composable-paxos.ts';
 import type { Messenger } from '../environment.ts';
 import { JournalFile } from '../io/disk/journal-file.ts';
 import { durabilityWarning, type StateFile } from '../io/disk/state-directory.ts';
-import { BaseServer, type ServerWarning } from '../io/host/base-server.ts';
-import type { Sink, Turns } from '../io/turns.ts';
-import type { UdpMessenger } from '../io/udp/udp-messenger.ts';
+import type { Host, RunningServer } from '../io/host/host.ts';
+import { openReplica } from '../io/host/open-replica.ts';
+import type { ServerWarning } from '../io/host/warnings.ts';
+import type { Turns } from '../io/turns.ts';
 import type { Constructor, ReplicatedValue } from '../replicated-value.ts';
 import { NodeError } from './layers/api.ts';
 import {
@@ -24,12 +25,10 @@ import {
   parseNodeOptions,
 } from './node-options.ts';
 
-/** How the code that owns a `NodeServer` connects to it. */
-export interface NodeServerOwner {
+/** How the code that owns a `NodeHost` connects to it. */
+export interface NodeHostOwner {
   /** Wraps the messenger before the replica gets it. */
   readonly wrapMessenger?: (messenger: Messenger) => Messenger;
-  /** The consumers of trace events. Any sink turns tracing on, which costs time. */
-  readonly sinks?: readonly Sink[];
   /** Called with the replica once it runs, and with one that replaces it to rejoin. */
   readonly onStarted?: (replica: ReplicatedValue) => void;
   /** Called in a turn, when the peers have vouched for the node. */
@@ -38,23 +37,29 @@ export interface NodeServerOwner {
   readonly onFailure: (error: NodeError) => void;
 }
 
-export class NodeServer extends BaseServer<ParsedNodeOptions> {
-  /** Code outside the replica must call it in one of these turns. */
-  readonly turns: Turns;
+export class NodeHost implements Host {
+  readonly sinks = [];
+  /** Its `stateDirectory` becomes the real path once that is locked. */
+  options: ParsedNodeOptions;
   /** The last warning that was passed on, or null. It may explain why a call times out. */
   latestWarning: NodeError | null = null;
-  readonly #owner: NodeServerOwner;
+  readonly #owner: NodeHostOwner;
   readonly #warnedTopics = new Set<string>();
-  /** The replica while it runs; null before, and after a failure. */
-  #replica: ReplicatedValue | null = null;
+  #server!: RunningServer; // from `onReady` on
+  #isPortBound = false;
+  #isRunning = false;
   #closing: Promise<void> | null = null;
   #finishClosing = () => {};
 
   /** Opens nothing yet. Throws a `NodeError` if an option is invalid. */
-  constructor(options: OptionsWithoutMachine, owner: NodeServerOwner) {
-    super(parseNodeOptions(options));
+  constructor(options: OptionsWithoutMachine, owner: NodeHostOwner) {
+    this.options = parseNodeOptions(options);
     this.#owner = owner;
-    this.turns = this.createTurns(owner.sinks ?? []);
+  }
+
+  /** Code outside the replica must call it in one of these turns. They exist after `start`. */
+  get turns(): Turns {
+    return this.#server.turns;
   }
 
   get uid(): Uid {
@@ -72,9 +77,11 @@ export class NodeServer extends BaseServer<ParsedNodeOptions> {
    */
   async start<Replica extends ReplicatedValue>(Replica: Constructor<Replica>): Promise<Replica> {
     try {
-      return (await this.startReplica(Replica, this.turns)) as Replica;
+      return (await openReplica(Replica, this.options, this)) as Replica;
     } catch (error) {
-      throw explainFailure(error, this.options);
+      throw this.#isPortBound
+        ? explainFailure(error, this.options)
+        : explainError('NETWORK', error);
     }
   }
 
@@ -84,9 +91,9 @@ export class NodeServer extends BaseServer<ParsedNodeOptions> {
    */
   close(): Promise<void> {
     this.#closing ??= new Promise((resolve) => {
-      if (this.#replica === null) return resolve();
+      if (!this.#isRunning) return resolve();
       this.#finishClosing = resolve;
-      this.retireReplica(this.turns, resolve);
+      this.#server.close(resolve);
     });
     return this.#closing;
   }
@@ -104,42 +111,42 @@ export class NodeServer extends BaseServer<ParsedNodeOptions> {
     queueMicrotask(() => this.options.onWarning(warning));
   }
 
-  protected override async openMessenger(turns: Turns): Promise<UdpMessenger> {
-    try {
-      return await super.openMessenger(turns);
-    } catch (error) {
-      throw explainError('NETWORK', error);
-    }
+  // The methods that `openReplica` calls.
+
+  async connect(socket: Messenger): Promise<Messenger> {
+    this.#isPortBound = true;
+    return this.#owner.wrapMessenger?.(socket) ?? socket;
   }
 
-  protected override get stateFile(): StateFile {
-    return new JournalFile(this.options.stateDirectory, this.options.uid);
+  openStateFile(stateDirectory: string): StateFile {
+    this.options = { ...this.options, stateDirectory };
+    return new JournalFile(stateDirectory, this.uid);
   }
 
-  protected override wrapMessenger(messenger: Messenger): Messenger {
-    return this.#owner.wrapMessenger?.(messenger) ?? messenger;
+  onReady(server: RunningServer): void {
+    this.#server = server;
   }
 
-  protected override onReplicaStarted(replica: ReplicatedValue): void {
-    this.#replica = replica;
+  onStarted(replica: ReplicatedValue): void {
+    this.#isRunning = true;
     this.#owner.onStarted?.(replica);
     const warning = durabilityWarning();
     if (warning !== null) this.warn(new NodeError('STORAGE', warning));
   }
 
-  protected override onVouched(): void {
+  onVouched(): void {
     this.#owner.onVouched?.();
   }
 
-  protected override explainStorageIdError(error: unknown, path: string): NodeError {
+  explainStorageIdError(error: unknown, path: string): NodeError {
     return explainStorageIds(error, path, this.options);
   }
 
-  protected override explainStateError(error: unknown, file: StateFile): NodeError {
+  explainStateError(error: unknown, file: StateFile): NodeError {
     return explainState(error, file, this.options);
   }
 
-  protected override onServerWarning(warning: ServerWarning): void {
+  onWarning(warning: ServerWarning): void {
     const explained = explainWarning(warning, this.options);
     if (explained === null) return;
     const explainsNoTimeout = ['repaired', 'conflict resolved', 'still waiting', 'rejoins'];
@@ -147,9 +154,9 @@ export class NodeServer extends BaseServer<ParsedNodeOptions> {
     else this.warn(explained);
   }
 
-  protected override onTurnFailed(error: unknown): void {
-    if (this.#replica === null) return; // `start` rejects with the error
-    this.#replica = null;
+  onFailure(error: unknown): void {
+    if (!this.#isRunning) return; // `start` rejects with the error
+    this.#isRunning = false;
     // The owner may have started this turn, so let its call return first.
     queueMicrotask(() => {
       this.#owner.onFailure(explainFailure(error, this.options));

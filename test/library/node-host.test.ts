@@ -1,4 +1,4 @@
-/** Tests `NodeServer`: its errors, its warnings, and that it leaves nothing open. */
+/** Tests `NodeHost`: its errors, its warnings, and that it leaves nothing open. */
 import { readStateOnDisk } from '../../src/io/disk/state-on-disk.ts';
 import '../../src/trace/all-modes.ts';
 import assert from 'node:assert/strict';
@@ -11,13 +11,13 @@ import { setImmediate as nextLoop } from 'node:timers/promises';
 import type { Link } from '../../src/chain.ts';
 import { splitAddress } from '../../src/io/cluster.ts';
 import { JournalFile } from '../../src/io/disk/journal-file.ts';
-import type { ServerWarning } from '../../src/io/host/base-server.ts';
+import type { ServerWarning } from '../../src/io/host/warnings.ts';
 import { freePorts, LOOPBACK } from '../../src/io/processes/free-port.ts';
 import { openSocket } from '../../src/io/udp/udp-socket.ts';
 import { NodeError, type NodeErrorCode } from '../../src/library/layers/api.ts';
 import { explainWarning } from '../../src/library/node-errors.ts';
+import { NodeHost } from '../../src/library/node-host.ts';
 import { parseNodeOptions } from '../../src/library/node-options.ts';
-import { NodeServer } from '../../src/library/node-server.ts';
 import { type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
 import { HeartbeatStoreReplica } from '../../src/store/replicas.ts';
 import { FatalStateError } from '../../src/validation/cluster-check.ts';
@@ -39,8 +39,8 @@ class Replica extends HeartbeatStoreReplica {
 }
 
 /** A server that resolves no host name, and never asks a DNS server. */
-class OfflineServer extends NodeServer {
-  constructor(...args: ConstructorParameters<typeof NodeServer>) {
+class OfflineServer extends NodeHost {
+  constructor(...args: ConstructorParameters<typeof NodeHost>) {
     super(...args);
     const lookup = async (host: string) => {
       if (isIP(host) !== 0) return [host];
@@ -126,7 +126,7 @@ function saveJournal(directory: string, fields: object): string {
   return file.path;
 }
 
-suite('NodeServer refuses, without creating its directory,', () => {
+suite('NodeHost refuses, without creating its directory,', () => {
   const cases: readonly (readonly [string, object, RegExp])[] = [
     ['an unknown option', { stateDir: 'x' }, /"stateDir" is unknown: .*stateDirectory/],
     ['a uid outside the cluster', { uid: 'B' }, /uid must be one of .*\(A\), not 'B'/],
@@ -153,7 +153,7 @@ suite('NodeServer refuses, without creating its directory,', () => {
   }
 });
 
-suite('NodeServer.start rejects, and leaves nothing open,', () => {
+suite('NodeHost.start rejects, and leaves nothing open,', () => {
   test('if its port is in use', async (t) => {
     const { create, start, assertReleased } = await prepare(t);
     const { server } = create();
@@ -257,7 +257,7 @@ suite('NodeServer.start rejects, and leaves nothing open,', () => {
   }
 });
 
-suite('A running NodeServer stops, and leaves nothing open,', () => {
+suite('A running NodeHost stops, and leaves nothing open,', () => {
   test('after a failed save, and can start again', async (t) => {
     const { stateDirectory, create, assertReleased } = await prepare(t);
     const { server, failure } = create();
@@ -289,7 +289,7 @@ suite('A running NodeServer stops, and leaves nothing open,', () => {
   });
 });
 
-test('NodeServer.close stops the replica only after it has retired', async (t) => {
+test('NodeHost.close stops the replica only after it has retired', async (t) => {
   const { create, assertReleased } = await prepare(t);
   const { server } = create();
   const calls: string[] = [];
@@ -312,7 +312,7 @@ test('NodeServer.close stops the replica only after it has retired', async (t) =
   await assertReleased();
 });
 
-test('NodeServer finds out from its peers that it has lost its disk, and can rejoin', async (t) => {
+test('NodeHost finds out from its peers that it has lost its disk, and can rejoin', async (t) => {
   const { stateDirectory, create, assertReleased } = await prepare(t, ['A', 'B', 'C']);
   const chosen = deferred<void>();
   class Watched extends Replica {
@@ -340,7 +340,7 @@ test('NodeServer finds out from its peers that it has lost its disk, and can rej
   await assertReleased();
 });
 
-suite('NodeServer warns', () => {
+suite('NodeHost warns', () => {
   for (const [title, key] of Object.entries({ 'another key': `${KEY}!`, 'no key': undefined })) {
     test(`on both sides if a peer has ${title}`, async (t) => {
       const { create, assertReleased } = await prepare(t, ['A', 'B']);
@@ -384,8 +384,8 @@ suite('NodeServer warns', () => {
   });
 });
 
-test('NodeServer imports no code that handles signals, writes to a stream or exits', () => {
-  for (const path of listStaticImports('src/library/node-server.ts')) {
+test('NodeHost imports no code that handles signals, writes to a stream or exits', () => {
+  for (const path of listStaticImports('src/library/node-host.ts')) {
     const usesProcess = /\bprocess\.(?:on|once|exit|kill|stdout|stderr|argv)\b/;
     // `failure.ts` also serves the programs, whose errors are wrapped at the terminal's width.
     const code = readCodeWithoutComments(path).replace('proseColumns(process.stderr)', '');

@@ -1,0 +1,55 @@
+/** The problems that need a person, but do not stop a server. */
+
+import type { Uid } from '../../composable-paxos.ts';
+import type { Doubt } from '../../layers/lost-disk/vouching.ts';
+import { UID } from '../../validation/shapes.ts';
+import type { NetworkWarning } from '../udp/udp-messenger.ts';
+import type { LapseWarning } from './lease-lapses.ts';
+
+export type ServerWarning =
+  | NetworkWarning
+  /** `peer` and this server have recorded different storage ids for server `uid`. */
+  | { readonly kind: 'storage ids differ'; readonly peer: Uid; readonly uid: Uid }
+  /** The server has waited for a while for `peers` to vouch for it. */
+  | { readonly kind: 'still waiting'; readonly doubt: Doubt; readonly peers: readonly Uid[] }
+  /** A peer has refused the server's state, so the server rejoins. */
+  | { readonly kind: 'rejoins'; readonly why: string }
+  | LapseWarning
+  /** Another program had changed this file, and the server has overwritten it. */
+  | { readonly kind: 'repaired'; readonly path: string }
+  /** This file had everything that its `.conflict` file had, which now has another name. */
+  | { readonly kind: 'conflict resolved'; readonly path: string; readonly renamedTo: string }
+  /** Too few other servers still have their state. */
+  | { readonly kind: 'rejoin stuck' }
+  /** The server knows from which instance on it may vote again. */
+  | { readonly kind: 'rejoin waiting' };
+
+export type OnWarning = (warning: ServerWarning) => void;
+
+/** Returns a function that passes a warning to `warn`, unless its topic has come up before. */
+export function warnOncePerTopic(warn: OnWarning): OnWarning {
+  const topics = new Set<string>();
+  return (warning) => {
+    const causes = warning.kind === 'keeps rejecting' ? causesOfRejections(warning.source) : [];
+    if ([warning, ...causes].some((other) => topics.has(topicOf(other)))) return;
+    topics.add(topicOf(warning));
+    // Wait for the end of the turn, so that advice follows the trace line about the problem.
+    queueMicrotask(() => warn(warning));
+  };
+}
+
+/** Returns the warnings that explain, with better advice, why a source's messages are rejected. */
+function causesOfRejections(source: string): ServerWarning[] {
+  return [
+    { kind: 'other cluster', source },
+    { kind: 'other key', peer: source },
+    { kind: 'storage ids differ', peer: source, uid: source },
+  ];
+}
+
+/** Returns a warning's kind, with the peer that it is about. Addresses are too many to remember. */
+function topicOf(warning: ServerWarning): string {
+  if ('peer' in warning) return `${warning.kind} ${warning.peer}`;
+  const isAboutPeer = 'source' in warning && UID.test(warning.source);
+  return isAboutPeer ? `${warning.kind} ${warning.source}` : warning.kind;
+}

@@ -1,0 +1,83 @@
+/**
+ * What the flags of parts II and III add to a server: the key-value store, the journal, membership
+ * changes, HTTP and leaderless mode. A plain server does not load this file.
+ */
+
+import { JournalFile } from '../../io/disk/journal-file.ts';
+import type { StateFile } from '../../io/disk/state-directory.ts';
+import type { ReplicaClass } from '../../io/host/host.ts';
+import { HttpServer } from '../../io/http/server.ts';
+import type { Sink, Turns } from '../../io/turns.ts';
+import { MemberTracker } from '../../io/udp/member-tracker.ts';
+import type { UdpMessenger } from '../../io/udp/udp-messenger.ts';
+import type { ClientAnswers } from '../../layers/clients/answers.ts';
+import type { MasterLeases } from '../../master-strategy.ts';
+import type { Constructor } from '../../replicated-value.ts';
+import { hideValues } from '../../store/hidden-values.ts';
+import { withPreferredMaster } from '../../store/leader-preference.ts';
+import type { Store } from '../../store/store.ts';
+import { Watch } from '../../store/watch.ts';
+import { type ExtendedOptions, toExtendedOptions } from './extension-options.ts';
+import { findMembers, findOwnAddress } from './find-members.ts';
+import type { CommandLine } from './flags.ts';
+import type { ServerOptions } from './process-host.ts';
+import { replicaFor } from './replica-for.ts';
+
+export type Extensions = ReturnType<typeof createExtensions>;
+
+/** Returns the options of a server with extensions. Throws a `Failure` if they are invalid. */
+export function withExtensions(commandLine: CommandLine): ServerOptions {
+  const parsed = toExtendedOptions(commandLine);
+  const cluster = new Map(parsed.cluster).set(parsed.uid, findOwnAddress(parsed));
+  const options = { ...parsed, cluster };
+  return { ...options, extensions: createExtensions(options) };
+}
+
+/** Returns the parts for `ProcessHost` and `addLayers`. A part is null if no flag asks for it. */
+function createExtensions(options: ExtendedOptions) {
+  const { isStore, isLeaderless, hasJournal, hasMembers, protection, isVerbose } = options;
+  const hasSecrets = (isStore || isLeaderless) && protection.key !== null;
+  return {
+    selectStack: (Stack: ReplicaClass) => replicaFor(options, Stack),
+    addOuterLayers: (Replica: ReplicaClass) => addOuterLayers(Replica, options),
+    Tracker: MemberTracker,
+    JournalFile: hasJournal ? JournalFile : null,
+    /** Makes the terminal show only the length of a value. */
+    hideValues: hasSecrets && !isVerbose ? hideValues : null,
+    watchRemoval: hasMembers ? watchRemoval : null,
+    openHttp: (socket: UdpMessenger, turns: Turns) => openHttp(socket, turns, options),
+    findMembers: (file: StateFile, stateDirectory: string) =>
+      findMembers(file, { ...options, stateDirectory }),
+  };
+}
+
+/** Adds the layers for `--prefer` and `--http`, which fit around a finished stack. */
+function addOuterLayers(Stack: ReplicaClass, options: ExtendedOptions): ReplicaClass {
+  const { preferred, http, isLeaderless } = options;
+  const Replica =
+    preferred === null
+      ? Stack
+      : withPreferredMaster(Stack as Constructor<MasterLeases & ClientAnswers>, preferred);
+  return http === null || isLeaderless ? Replica : Watch(Replica as Constructor<Store>);
+}
+
+/** Returns a sink that calls `leave` once the other servers no longer need a removed server. */
+function watchRemoval(leave: () => void): Sink {
+  return {
+    show(event) {
+      if (event.event === 'members' && event.what === 'left') setImmediate(leave);
+    },
+    endTurn() {},
+  };
+}
+
+/** Binds the HTTP port. Returns null without `--http`. */
+async function openHttp(
+  socket: UdpMessenger,
+  turns: Turns,
+  options: ExtendedOptions,
+): Promise<HttpServer | null> {
+  if (options.http === null) return null;
+  const countDatagrams = () => socket.datagramCount;
+  return HttpServer.open(options.http, { ...options, turns, countDatagrams });
+}
