@@ -1,4 +1,4 @@
-/** The arguments of `openReplica`: a replica's class, its options, and the program that hosts it. */
+/** The arguments of `openReplica`: a replica's class, its options, and its host program. */
 
 import type { Uid } from '../../composable-paxos.ts';
 import type { Environment, Messenger } from '../../environment.ts';

@@ -154,7 +154,8 @@ export class Supervisor implements RunningServer {
     const { options, files, members } = this.#parts;
     const { isNew, isFirstStart } = this.#run.vouching;
     if (options.isNewCluster && !isNew) {
-      const why = `${options.uid} already belongs to a cluster, as its files in ${files.directory} show`;
+      const evidence = `its files in ${files.directory}`;
+      const why = `${options.uid} already belongs to a cluster, as ${evidence} show`;
       throw new Failure(why, { settingProblem: 'cluster not new' });
     }
     if (isFirstStart && !members.isLetIn) members.checkNewFounder?.();

@@ -279,8 +279,8 @@ export class UdpMessenger implements Messenger {
   }
 
   /**
-   * Starts delivering messages to `receiver`, one per turn, after `peerCheck` has admitted them. The
-   * caller must start the receiver before its synchronous code ends.
+   * Starts delivering messages to `receiver`, one per turn, after `peerCheck` has admitted them.
+   * The caller must start the receiver before its synchronous code ends.
    */
   deliverTo(
     receiver: Receiver,
