@@ -13,10 +13,10 @@ import type { UdpMessenger } from '../../io/udp/udp-messenger.ts';
 import type { ClientAnswers } from '../../layers/clients/answers.ts';
 import type { MasterLeases } from '../../master-strategy.ts';
 import type { Constructor } from '../../replicated-value.ts';
-import { hideValues } from '../../store/hidden-values.ts';
 import { withPreferredMaster } from '../../store/leader-preference.ts';
 import type { Store } from '../../store/store.ts';
 import { Watch } from '../../store/watch.ts';
+import { hideStoreValues } from '../../trace/hidden-commands.ts';
 import { type ExtendedOptions, toExtendedOptions } from './extension-options.ts';
 import { findMembers, findOwnAddress } from './find-members.ts';
 import type { CommandLine } from './flags.ts';
@@ -35,15 +35,14 @@ export function withExtensions(commandLine: CommandLine): ServerOptions {
 
 /** Returns the parts for `ProcessHost` and `addLayers`. A part is null if no flag asks for it. */
 function createExtensions(options: ExtendedOptions) {
-  const { isStore, isLeaderless, hasJournal, hasMembers, protection, isVerbose } = options;
-  const hasSecrets = (isStore || isLeaderless) && protection.key !== null;
+  const { isStore, isLeaderless, hasJournal, hasMembers } = options;
   return {
     selectStack: (Stack: ReplicaClass) => replicaFor(options, Stack),
     addOuterLayers: (Replica: ReplicaClass) => addOuterLayers(Replica, options),
     Tracker: MemberTracker,
     JournalFile: hasJournal ? JournalFile : null,
-    /** Makes the terminal show only the length of a value. */
-    hideValues: hasSecrets && !isVerbose ? hideValues : null,
+    /** Hides only the values in a command, and keeps its other words. */
+    hideValues: isStore || isLeaderless ? hideStoreValues : null,
     watchRemoval: hasMembers ? watchRemoval : null,
     openHttp: (socket: UdpMessenger, turns: Turns) => openHttp(socket, turns, options),
     findMembers: (file: StateFile, stateDirectory: string) =>

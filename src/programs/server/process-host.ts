@@ -34,6 +34,7 @@ import type { Sink, Turns } from '../../io/turns.ts';
 import type { UdpMessenger } from '../../io/udp/udp-messenger.ts';
 import type { Doubt } from '../../layers/lost-disk/vouching.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
+import { hideValues } from '../../trace/hidden-values.ts';
 import { proseColumns } from '../../trace/wrap-columns.ts';
 import type { Extensions } from './extensions.ts';
 import type { FoundMembers } from './find-members.ts';
@@ -134,8 +135,14 @@ export class ProcessHost implements Host {
   }
 
   onWarning(warning: ServerWarning): void {
-    const shown = this.#extensions?.hideValues?.(warning) ?? warning;
-    this.#writeAdvice(...adviceForWarning(shown, this.#adviceOptions));
+    this.#writeAdvice(...adviceForWarning(this.#withoutSecrets(warning), this.#adviceOptions));
+  }
+
+  /** With a shared key, the terminal shows only the length of a value, unless `-v` is given. */
+  #withoutSecrets<T>(event: T): T {
+    const { protection, isVerbose } = this.#options;
+    if (protection.key === null || isVerbose) return event;
+    return (this.#extensions?.hideValues ?? hideValues)(event);
   }
 
   /** Prints why the server stops, and ends the process. */
@@ -170,8 +177,7 @@ export class ProcessHost implements Host {
     const sinks: Sink[] = [];
     if (!isQuiet) {
       const log = createTerminalSink([...cluster.keys()], this.#options, this.#lines);
-      const hide = this.#extensions?.hideValues;
-      sinks.push(hide ? { ...log, show: (event) => log.show(hide(event)) } : log);
+      sinks.push({ ...log, show: (event) => log.show(this.#withoutSecrets(event)) });
     }
     if (traceFile !== null) sinks.push(new TraceFile(traceFile, traceLimitBytes));
     if (this.#extensions?.watchRemoval)

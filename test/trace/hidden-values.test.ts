@@ -1,12 +1,12 @@
-/** Tests that a store with a shared key logs no value. */
+/** Tests that a server with a shared key logs no value. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { LeaderlessReplica } from '../../src/epaxos/replicas.ts';
-import { hideValues } from '../../src/store/hidden-values.ts';
 import { StoreReplica } from '../../src/store/replicas.ts';
 import { decodeDatagram } from '../../src/trace/all-datagrams.ts';
+import { hideStoreValues } from '../../src/trace/hidden-commands.ts';
 import { longTest } from '../support/extent.ts';
 import { client, prepareCluster, temporaryDirectory } from '../support/processes.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
@@ -40,13 +40,13 @@ for (const Replica of [StoreReplica, LeaderlessReplica]) {
     });
     for (const request of requests) server.replica.receiveFromClient('client', request);
     for (const data of [...requests, ...server.decisions, ...server.replies]) {
-      assert.doesNotMatch(JSON.stringify(hideValues(data)), new RegExp(SECRET));
+      assert.doesNotMatch(JSON.stringify(hideStoreValues(data)), new RegExp(SECRET));
     }
   });
 }
 
 test('hideValues keeps the verb, the key and the condition of a command', () => {
-  assert.deepEqual(hideValues({ update: 'set "my pin" café if 12' }), {
+  assert.deepEqual(hideStoreValues({ update: 'set "my pin" café if 12' }), {
     update: 'set "my pin" (5 bytes) if 12',
   });
 });
@@ -55,7 +55,7 @@ test('hideValues removes the excerpt of a rejected datagram', () => {
   const bytes = Buffer.from(JSON.stringify({ type: 'propose', value: [SECRET] }));
   const { rejected: why } = decodeDatagram(bytes, ['A']) as { rejected: string };
   assert.match(why, new RegExp(SECRET));
-  assert.match(hideValues({ why }).why, /^invalid value: expected (?!.*2718)/);
+  assert.match(hideStoreValues({ why }).why, /^invalid value: expected (?!.*2718)/);
 });
 
 for (const flags of [['--store'], ['--leaderless'], ['--store', '-v']]) {
@@ -74,3 +74,15 @@ for (const flags of [['--store'], ['--leaderless'], ['--store', '-v']]) {
     assert.equal(output.includes('set p (9 bytes)'), !isVerbose);
   });
 }
+
+longTest('a server with a key and a single value logs only its length', async (t) => {
+  const keyFile = join(temporaryDirectory(t), 'key');
+  writeFileSync(keyFile, 'k'.repeat(32), { mode: 0o600 });
+  const cluster = await prepareCluster(t, { flags: ['--key-file', keyFile] });
+  await cluster.start();
+  await client(cluster, 'A', `set ${SECRET} x`, '--key-file', keyFile);
+  await client(cluster, 'A', '--read', '--key-file', keyFile);
+  await cluster.server('A').program.waitForOutput(/"\(15 bytes\)" is CHOSEN.*the value is /s);
+  const output = cluster.servers.map(({ program }) => program.stdout).join('');
+  assert.doesNotMatch(output, new RegExp(SECRET));
+});

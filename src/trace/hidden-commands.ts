@@ -1,20 +1,22 @@
 /**
- * Replaces the values in a store's events with their lengths, for the log of a server with a shared
- * key. Verbs, keys, locks and versions stay: `set password (7 bytes) if 12`.
+ * Hides the values in a store's events, as `hidden-values.ts` does for a single value.
+ * Verbs, keys, locks and versions stay: `set password (7 bytes) if 12`.
  */
+
+import { parseStoreCommand, validateCommand } from '../store/machine/commands.ts';
+import { validateQuery } from '../store/machine/queries.ts';
+import { parseResult } from '../store/machine/results.ts';
+import { quoteWord, splitSyntax } from '../store/machine/state-machine.ts';
 import { isRecord } from '../validation/shapes.ts';
-import { parseStoreCommand, validateCommand } from './machine/commands.ts';
-import { validateQuery } from './machine/queries.ts';
-import { parseResult } from './machine/results.ts';
-import { quoteWord, splitSyntax } from './machine/state-machine.ts';
+import { formatLength, type Hiders, hideValues, VALUE_HIDERS } from './hidden-values.ts';
 
 /** The placeholders in a command's syntax that stand for no value. All others are hidden. */
 const SHOWN_PLACEHOLDER = /^(?:.*KEY|NAME|OWNER|TOKEN|SINCE|MS)$/;
 /** Replaces the reason for refusing an invalid line, which may quote the line. */
 const INVALID_LINE = 'invalid input';
 
-/** How to hide the text in each field that can hold a value. */
-const HIDERS = new Map<string, (text: string) => string>([
+const HIDERS: Hiders = new Map([
+  ...VALUE_HIDERS,
   ['update', hideInCommand],
   ['value', hideInCommand],
   ['currentValue', hideInCommand],
@@ -22,21 +24,18 @@ const HIDERS = new Map<string, (text: string) => string>([
   ['found', formatLength],
   ['answer', hideInAnswer],
   ['answers', hideInAnswer],
-  ['why', hideInReason],
 ]);
 
-/** Returns a copy of an event, or of its part in the field `name`, without the values. */
-export function hideValues<T>(data: T, name = ''): T {
-  if (typeof data === 'string') return (HIDERS.get(name)?.(data) ?? data) as T;
-  if (Array.isArray(data)) return data.map((item) => hideValues(item, name)) as T;
-  if (!isRecord(data)) return data;
-  const fields = Object.entries(data).map(([field, part]) => [field, hideValues(part, field)]);
-  return { ...Object.fromEntries(fields), ...(refusesInvalidLine(data) && { why: INVALID_LINE }) };
+/** Returns a copy of a store's event without the values. */
+export function hideStoreValues<T>(event: T): T {
+  return hideValues(withoutQuotedLine(event), HIDERS);
 }
 
-/** Cuts off the excerpt with which the description of an invalid message ends. */
-function hideInReason(why: string): string {
-  return why.replace(/, got .*/s, '');
+/** Replaces the reason for refusing an invalid line, in an event or in its message. */
+function withoutQuotedLine<T>(data: T): T {
+  if (!isRecord(data)) return data;
+  if (refusesInvalidLine(data)) return { ...data, why: INVALID_LINE };
+  return 'message' in data ? { ...data, message: withoutQuotedLine(data['message']) } : data;
 }
 
 function refusesInvalidLine(data: Readonly<Record<string, unknown>>): boolean {
@@ -63,9 +62,4 @@ function hideInCommand(line: string): string {
 function hideInAnswer(answer: string): string {
   const code = parseResult(answer)?.code ?? 'sum';
   return code === 'sum' ? formatLength(answer) : answer;
-}
-
-function formatLength(text: string): string {
-  const { length } = new TextEncoder().encode(text);
-  return `(${length} ${length === 1 ? 'byte' : 'bytes'})`;
 }
