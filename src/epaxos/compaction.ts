@@ -10,8 +10,8 @@
  * Installing the snapshot loses nothing. That server has not executed the barrier yet, so every
  * command that it has executed comes before the barrier, and is in the snapshot.
  *
- * A snapshot is written incrementally, in the format of `store/log/snapshot.ts`. The instances between
- * the last two snapshots are kept for servers that are only a little behind.
+ * A snapshot is written incrementally, in the format of `store/log/snapshot.ts`. The instances
+ * between the last two snapshots are kept for servers that are only a little behind.
  */
 
 import { EMPTY_CHAIN } from '../chain.ts';

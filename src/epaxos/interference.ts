@@ -8,8 +8,9 @@
  * effect.
  *
  * All locks share one more conflict key, because the store limits the number of locks (see
- * `store/machine/locks.ts`). Commands that acquire or release a lock change the number of locks. If they
- * had no common order, each server could give the last free slot for a lock to a different client.
+ * `store/machine/locks.ts`). Commands that acquire or release a lock change the number of locks. If
+ * they had no common order, each server could give the last free slot for a lock to a different
+ * client.
  *
  * A *barrier* is a command that interferes with all others. It changes nothing, but every command
  * known so far comes before it, and every new one comes after it. So all servers have the same

@@ -84,7 +84,8 @@ export function describeStoreMessage(message: Message): LineText | null {
 
 /**
  * Explains a local `read` at a store, whose readers send a `query` instead. Before its first write,
- * a client sends such reads until a server answers: see `InstanceProbe` in `layers/clients/session.ts`.
+ * a client sends such reads until a server answers: see `InstanceProbe` in
+ * `layers/clients/session.ts`.
  */
 function describeProbe(message: Message, layers: readonly string[]): LineText | null {
   const isProbe = message.type === 'read' && message.isLocal && layers.includes('Store');

@@ -1,6 +1,7 @@
 /**
  * `POST /kv`: several changes as one atomic transaction. Each change in the JSON body becomes one
- * *part* of the transaction: a store command like `set KEY VALUE`. See `store/machine/transactions.ts`.
+ * *part* of the transaction: a store command like `set KEY VALUE`. See
+ * `store/machine/transactions.ts`.
  */
 
 import { isCondition, isKey, MAX_KEY_LENGTH } from '../../store/machine/commands.ts';

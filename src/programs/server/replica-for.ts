@@ -12,7 +12,7 @@ import type { ReplicaClass } from '../../io/host/host.ts';
 import { HeartbeatReplica, MasterReplica, PlainReplica } from '../../layers/default-replicas.ts';
 import { type KindOptions, TRAITS } from '../../store/modes.ts';
 import { selectReplicaClass } from '../../store/replicas.ts';
-import '../../trace/all-modes.ts'; // registers the messages and trace events of all optional features
+import '../../trace/all-modes.ts'; // registers the messages and events of all optional features
 
 type Flags = Parameters<typeof selectReplicaClass>[0] &
   Parameters<typeof leaderlessReplicaFor>[0] &

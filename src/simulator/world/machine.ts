@@ -111,7 +111,10 @@ export interface MachineHost {
   carry(datagram: Datagram): void;
   /** Sends a reply to a client through the network. */
   carryToClient(to: ClientAddress, answer: Answer): void;
-  /** Sends a query or a report of `layers/lost-disk/vouching.ts`. `seq` decides its fate in the network. */
+  /**
+   * Sends a query or a report of `layers/lost-disk/vouching.ts`. `seq` decides its fate in the
+   * network.
+   */
   carryStorageMessage(from: Uid, to: Uid, seq: number, message: StorageMessage): void;
   /** Called right before each message to peers is sent. */
   beforeSend(machine: Machine, message: PeerMessage): void;

@@ -1,4 +1,7 @@
-/** Checks the diagram of every story. Only a few of them are stored, in `src/docs/pictures/diagrams/`. */
+/**
+ * Checks the diagram of every story. Only a few of them are stored, in
+ * `src/docs/pictures/diagrams/`.
+ */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
