@@ -121,8 +121,6 @@ test(
   async (t) => {
     const cluster = await startCluster(t, { uids: ['A'] });
     const server = cluster.server('A');
-    await server.program.waitForOutput(/ start /); // by then it has written all its files
-    const files = readdirSync(cluster.stateDirectory);
     for (const flags of [[], ['--store'], ['--rejoin']]) {
       const otherCluster = join(cluster.directory, 'other.json');
       const addresses = { A: `127.0.0.1:${await freePort()}`, B: '127.0.0.1:1', C: '127.0.0.1:2' };
@@ -132,7 +130,8 @@ test(
       assert.equal(code, 1);
       assert.match(stderr, IN_USE);
     }
-    assert.deepEqual(readdirSync(cluster.stateDirectory), files);
+    const isState = (name: string) => /^A\.(?:json|journal)/.test(name);
+    assert.deepEqual(readdirSync(cluster.stateDirectory).filter(isState), []);
     await server.kill();
     await server.start();
   },

@@ -31,6 +31,10 @@ suite('A server with a journal', () => {
       });
       await cluster.server('C').kill();
       await cluster.server('C').start();
+      // Otherwise B's value could be chosen among A's, and C could jump over it.
+      await cluster.server('A').waitForEvent("the round's last value", (event) => {
+        return event.event === 'advance' && JSON.stringify(event).includes(`"${round}-20"`);
+      });
     }
     await cluster.propose('B', 'the last');
     for (const server of cluster.servers) {
