@@ -89,6 +89,11 @@ export function MyLayer<TBase extends Constructor<ReplicatedValue>>(Base: TBase)
       super.drive();
     }
 
+    /** Starts phase 1: asks all acceptors for a promise. */
+    protected override prepare(): void {
+      super.prepare();
+    }
+
     /** Starts phase 2: asks all acceptors to accept a link. */
     protected override lead(): void {
       super.lead();

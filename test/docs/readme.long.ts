@@ -1,4 +1,5 @@
 /** Checks that the terminal lines shown in the book are lines that servers really print. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { listFiles } from '../../src/io/cli/list-files.ts';
@@ -9,6 +10,7 @@ import { World } from '../../src/simulator/world/world.ts';
 import { ConsoleLines } from '../../src/trace/console.ts';
 import type { TraceEvent } from '../../src/trace/events.ts';
 import { NO_COLOURS } from '../../src/trace/line.ts';
+import { Greetings } from '../examples/greetings.ts';
 import { NoShouting } from '../examples/no-shouting.ts';
 import { Tally } from '../examples/tally.ts';
 import { BREAK_IT_LISTINGS, LISTINGS, readBookFile } from '../support/book.ts';
@@ -41,8 +43,8 @@ function terminalLinesOf(run: (trace: (event: TraceEvent) => void) => void): str
 /** Simulates a server with the example layers of the book. */
 function runOwnLayers(trace: (event: TraceEvent) => void): void {
   const onViolation = (_: number, why: string) => assert.fail(why);
-  const replicaClass = Tally(NoShouting(PlainReplica));
-  const world = new World({ uids: ['A'], seed: 1, replicaClass, trace, wrong: onViolation });
+  const replicaClass = Greetings(Tally(NoShouting(PlainReplica)));
+  const world = new World({ uids: ['A', 'B'], seed: 1, replicaClass, trace, wrong: onViolation });
   for (const machine of world.machines.values()) machine.start();
   for (const value of ['HELLO', 'hello']) world.submit('A', value);
   world.runUntil(6_000);
