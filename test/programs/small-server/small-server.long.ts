@@ -91,7 +91,7 @@ suite('The small server', { concurrency: 3 }, () => {
     const server = await startC(t, cluster, SERVER, ...flags);
     await cluster.propose('C', 'hello');
     const [stack] = await server.waitForOutput(/^Error.*^end/ms);
-    const frames = [...stack.matchAll(/at (Small\S+) \(.*?([\w-]+\.ts):/g)];
+    const frames = [...stack.matchAll(/at ((?:Small|Checked)\S+) \(.*?([\w-]+\.ts):/g)];
     assert.equal(
       frames.map(([, method, file]) => `at ${method} (${file})`).join('\n'),
       LISTINGS.find(({ text }) => text.startsWith('at '))?.text,
