@@ -10,10 +10,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { printFatalError, UsageError } from '../io/cli/failure.ts';
-import { canEcho, readPackageVersion, shellQuote } from '../io/cli/invocation.ts';
+import { readPackageVersion } from '../io/cli/invocation.ts';
 import { writeHelp } from '../io/cli/program.ts';
 import { exitIfOutputFails } from '../io/cli/redirected.ts';
-import { closestName } from '../io/cli/typos.ts';
 import { canRunCompiled, compiledPath } from '../io/processes/compiled.ts';
 
 const PROJECT_ROOT = join(import.meta.dirname, '..', '..');
@@ -61,12 +60,6 @@ Examples:
 } else if (['--version', '-v', '-V', 'version'].includes(name)) {
   console.log(readPackageVersion());
 } else {
-  const names = [...programFiles.keys()];
-  const suggestion = closestName(name.replace(/\.ts$/, ''), names);
-  const corrected = ['multi-paxos', suggestion, ...args.map(shellQuote)].join(' ');
-  const advice =
-    suggestion === null || !args.every(canEcho)
-      ? `; the programs are: ${names.join(', ')}`
-      : `; try: ${corrected}`;
-  process.exitCode = printFatalError(new UsageError(`there is no program "${name}"${advice}`));
+  const advice = `the programs are: ${[...programFiles.keys()].join(', ')}`;
+  process.exitCode = printFatalError(new UsageError(`there is no program "${name}"; ${advice}`));
 }

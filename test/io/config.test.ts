@@ -146,10 +146,9 @@ suite('The options of a server', () => {
   });
 
   const invalidCases: [string[], RegExp][] = [
-    [[], /missing required argument 'uid'/],
+    [[], /missing required argument 'uid' \(which server this is, like A or D2\)/],
     [['X'], /no server X in config.ts, only A, B, C/],
-    [['A', 'B'], /too many arguments: start each server in a terminal of its own; try: .* A$/],
-    [['A', '--port', '80'], /address is set in config.ts/],
+    [['A', 'B'], /too many arguments: "B"; expected UID/],
     [['A', '--cluster', 'config.ts'], /leave it out to use config.ts/],
     [['A', '--state-dir', ''], /--state-dir needs a path/],
     [['A', '--frobnicate'], /unknown option '--frobnicate'/],
@@ -237,18 +236,13 @@ test('a server uses a journal only if it is run with --store or --journal', () =
   );
 });
 
-test('an unknown name in an option is rejected, with similar names as suggestions', () => {
+test('an unknown name in an option is rejected, with the valid names', () => {
   const rows = ['lost disks', 'slow disks', 'loss'].map((name) => ({ name }));
   assert.equal(findByName('--faults', 'loss', rows), rows[2]);
-  for (const [name, expected] of [
-    ['nothing', /^unknown --faults name "nothing"; see --help$/],
-    [
-      'lost-disk',
-      /^unknown --faults name "lost-disk" \(did you mean lost disks or slow disks\?\); see --help$/,
-    ],
-  ] as const) {
-    assert.throws(() => findByName('--faults', name, rows), isUsageError(expected));
-  }
+  assert.throws(
+    () => findByName('--faults', 'lost-disk', rows),
+    isUsageError(/^unknown --faults name "lost-disk"; use one of: lost disks, slow disks, loss$/),
+  );
 });
 
 test('findTraitConflict rejects incompatible features; describeKind names valid sets', () => {

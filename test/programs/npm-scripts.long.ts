@@ -95,7 +95,7 @@ test('`npm run client` fails if a flag comes before npm’s -- separator', { ski
   const { code, output } = await client.ended;
   assert.notEqual(code, 0);
   // From version 12 on, npm refuses the flag itself.
-  assert.match(output, /npm run client -- A hello --cluster .+ --wait\n|EUNKNOWNCONFIG/);
+  assert.match(output, /npm kept --wait for itself; .* run client -- ARGUMENTS\n|EUNKNOWNCONFIG/);
 });
 
 test('the help of every program has a description and an example', async () => {
@@ -108,9 +108,10 @@ test('the help of every program has a description and an example', async () => {
   }
 });
 
-test('multi-paxos prints its version, and suggests a fix for a mistyped program', async () => {
+test('multi-paxos prints its version, and lists the programs if one is mistyped', async () => {
   const command = 'src/programs/multi-paxos.ts';
   assert.match((await run(command, '--version')).stdout, /^\d+\.\d+\.\d+\n$/);
   const { code, stderr } = await run(command, 'sever', 'A');
-  assert.deepEqual([code, stderr.split('; ')[1]], [2, 'try: multi-paxos server A\n']);
+  assert.equal(code, 2);
+  assert.match(stderr, /no program "sever"; the programs are: server, client, /);
 });

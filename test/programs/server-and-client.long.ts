@@ -332,11 +332,7 @@ test('simulate --break exits with 1 if the injected bug causes no violation', as
 
 test('simulate --break suggests the closest name for an unknown rule', async () => {
   const exit = await run('src/programs/simulate/simulate.ts', '--break', 'amnesa');
-  assertFails(
-    exit,
-    2,
-    /^error: unknown --break name "amnesa" \(did you mean amnesia\?\); see --help$/m,
-  );
+  assertFails(exit, 2, /^error: unknown --break name "amnesa"; --help lists the names$/m);
 });
 
 test('simulate refuses to start if its trace would overwrite an unrelated file', async (t) => {

@@ -71,7 +71,7 @@ export function commandLine(name: string, args: readonly string[]): string {
 }
 
 /** Whether an error can show this argument as it is. An escaped one would be another value. */
-export function canEcho(arg: string): boolean {
+function canEcho(arg: string): boolean {
   return arg.length <= MAX_ECHOED_LENGTH && printable(arg) === arg;
 }
 

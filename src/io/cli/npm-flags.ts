@@ -5,12 +5,11 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Command, Option } from 'commander';
-import { UID } from '../../validation/shapes.ts';
+import type { Command } from 'commander';
 import { printAdvice } from './advice.ts';
 import { UsageError } from './failure.ts';
-import { isScriptOfThisPackage, npmScript, suggestCommand } from './invocation.ts';
-import { closestName, findOption } from './typos.ts';
+import { isScriptOfThisPackage, npmScript } from './invocation.ts';
+import { findOption } from './typos.ts';
 
 /** Flags that npm reads as abbreviations of its own options, and the settings that result. */
 const ABBREVIATIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -31,78 +30,66 @@ const FLAG_BY_EXPANDED_SETTING: Readonly<Record<string, string>> = {
 };
 /** npm has these flags, too, so they may have been meant for npm. */
 const FLAGS_SHARED_WITH_NPM = ['--force', '--json', '--no-color', '--quiet', '--verbose'];
-
-/** A flag that npm kept for itself. `option` is this program's definition of the flag, if any. */
-interface SwallowedFlag {
-  readonly flag: string;
-  readonly option: Option | undefined;
-  /** The value that followed `=`; null if there was none. */
-  readonly value: string | null;
-}
+/** A shorter name is one edit away from too many of npm's own settings. */
+const MIN_LETTERS_FOR_TYPO = 4;
 
 /**
- * Throws a `UsageError` with the corrected command if npm kept flags of this program. If all those
- * flags may have been meant for npm, prints a warning instead. `rest` are the arguments after
- * the program's own, such as a command that it runs.
+ * Throws a `UsageError` if npm kept flags of this program. If all those flags may have been meant
+ * for npm, prints a warning instead.
  */
-export function checkNpmFlags(
-  command: Command,
-  args: readonly string[],
-  rest: readonly string[] = [],
-): void {
-  if (npmScript() === null || !process.env['npm_config_user_agent']?.startsWith('npm/')) return;
+export function checkNpmFlags(command: Command, args: readonly string[]): void {
+  const script = npmScript();
+  if (script === null || !process.env['npm_config_user_agent']?.startsWith('npm/')) return;
   // A user's own script may read such variables on purpose.
   if (!isScriptOfThisPackage()) return;
-  const receivedOptions = args.map((arg) => findOption(command, arg.split('=')[0] ?? ''));
-  const swallowed = swallowedFlags(command).filter(({ option }) => {
-    return option === undefined || !receivedOptions.includes(option);
-  });
-  if (swallowed.length === 0) return;
-  const flags = swallowed.map(({ flag }) => flag);
-  // The values of the swallowed flags have ended up at the start of `rest`.
-  const valueCount = swallowed.filter(isMissingValue).length;
-  const ownArgs = withFlagsRestored([...args, ...rest.slice(0, valueCount)], swallowed);
-  const corrected = [...ownArgs, ...rest.slice(valueCount)];
-  const example = suggestCommand(', as in: ', command.name(), corrected);
-  const why = `npm kept ${flags.join(', ')} for itself`;
+  const received = args.map((arg) => findOption(command, arg.split('=')[0] ?? '')?.long);
+  const flags = swallowedFlags(command).filter((flag) => !received.includes(flag));
+  if (flags.length === 0) return;
   // In PowerShell, `npm` is a script that may drop the `--`, so the user may well have typed it.
-  const hint =
+  const advice =
     process.platform === 'win32'
-      ? `${why}; all flags go after --, and PowerShell needs npm.cmd` +
-        example.replace(/^, as in: npm/, '$&.cmd')
-      : `${why}; all flags go after --${example}`;
-  if (flags.some((flag) => !FLAGS_SHARED_WITH_NPM.includes(flag))) throw new UsageError(hint);
-  printAdvice(`warning: ${hint}`);
+      ? 'all arguments go after --, and PowerShell needs npm.cmd, as in: npm.cmd'
+      : 'all arguments go after --, as in: npm';
+  const message = `npm kept ${flags.join(', ')} for itself; ${advice} run ${script} -- ARGUMENTS`;
+  if (flags.some((flag) => !FLAGS_SHARED_WITH_NPM.includes(flag))) throw new UsageError(message);
+  printAdvice(`warning: ${message}`);
 }
 
-function swallowedFlags(command: Command): readonly SwallowedFlag[] {
+function swallowedFlags(command: Command): readonly string[] {
   const settings = readNpmSettings();
   const flags = command.options.flatMap(({ long }) => long ?? []);
-  const valueByFlag = new Map<string, string | null>();
-  for (const flag of flags) {
-    const expectedSettings = Object.entries(ABBREVIATIONS[flag] ?? {});
-    const isSet = expectedSettings.every(
-      ([name, value]) => process.env[`npm_config_${name}`] === value,
-    );
-    if (isSet && expectedSettings.some(([name]) => settings.has(name))) valueByFlag.set(flag, null);
-  }
-  for (const [name, value] of settings) {
+  const abbreviated = flags.filter((flag) => {
+    const expected = Object.entries(ABBREVIATIONS[flag] ?? {});
+    const isSet = expected.every(([name, value]) => process.env[`npm_config_${name}`] === value);
+    return isSet && expected.some(([name]) => settings.has(name));
+  });
+  const others = [...settings].flatMap(([name, value]) => {
     // npm writes false as an empty string, so `false` was inherited from the environment.
-    if (value === 'false') continue;
+    if (value === 'false') return [];
     // npm stores `--state-dir` as `state_dir`, and `--no-color` as an empty `color`.
-    const typedFlag =
+    const flag =
       FLAG_BY_EXPANDED_SETTING[name] ??
       `--${value === '' ? 'no-' : ''}${name.replaceAll('_', '-')}`;
+    if (flags.includes(flag)) return flag;
+    // Without this check, `npm run client A --timout 5` would write the value 5.
+    if (value === 'true' && flags.some((known) => isTypoOf(known, flag))) return flag;
     // The setting may also come from a word with one dash: a negative number, or a short flag.
-    const isNumber = /^[0-9]+$/.test(name);
-    const singleDashMatch = isNumber ? `-${name}` : findOption(command, `-${name}`)?.long;
-    const similarFlag = value === 'true' ? closestName(typedFlag, flags) : null;
-    const flag = flags.includes(typedFlag) ? typedFlag : (singleDashMatch ?? similarFlag);
-    if (flag !== null) valueByFlag.set(flag, value === 'true' || value === '' ? null : value);
-  }
-  return [...valueByFlag.keys()].sort().map((flag) => {
-    return { flag, option: findOption(command, flag), value: valueByFlag.get(flag) ?? null };
+    return /^[0-9]+$/.test(name) ? `-${name}` : (findOption(command, `-${name}`)?.long ?? []);
   });
+  return [...new Set([...abbreviated, ...others])].sort();
+}
+
+/** Whether two flags differ in at most one wrong, missing, extra or swapped letter. */
+function isTypoOf(flag: string, typed: string): boolean {
+  const first = flag.replaceAll('-', '');
+  const second = typed.replaceAll('-', '');
+  if (first.length < MIN_LETTERS_FOR_TYPO) return first === second;
+  let index = 0;
+  while (index < first.length && first[index] === second[index]) index += 1;
+  const a = first.slice(index);
+  const b = second.slice(index);
+  const isSwapped = a[0] === b[1] && a[1] === b[0] && a.slice(2) === b.slice(2);
+  return isSwapped || a.slice(1) === b.slice(1) || a.slice(1) === b || a === b.slice(1);
 }
 
 /** Returns the settings that npm exported, except those that come from an `.npmrc` file. */
@@ -126,57 +113,4 @@ function readSettingNames(file: string): readonly string[] {
   } catch {
     return []; // most of these files do not exist
   }
-}
-
-/**
- * Rebuilds the arguments as they were typed. The order is lost, so a value is put back after its
- * flag only if no other word can be that value. Otherwise the result has placeholders.
- */
-function withFlagsRestored(args: readonly string[], flags: readonly SwallowedFlag[]): string[] {
-  const flagsMissingValue = flags.filter(isMissingValue);
-  const valueIndexes = new Map<SwallowedFlag, number>();
-  for (const flag of flagsMissingValue) {
-    const [valueIndex, otherIndex] = candidatesFor(flag, args);
-    if (valueIndex !== undefined && otherIndex === undefined) valueIndexes.set(flag, valueIndex);
-  }
-  const usedIndexes = new Set(valueIndexes.values());
-  const isCertain = usedIndexes.size === flagsMissingValue.length;
-  const restored = flags.flatMap((flag) => {
-    if (!flag.option?.required) return [flag.flag];
-    const valueFromArgs = isCertain ? args[valueIndexes.get(flag) ?? -1] : undefined;
-    return [flag.flag, flag.value ?? valueFromArgs ?? placeholderOf(flag)];
-  });
-  const others = args.filter((_, index) => !usedIndexes.has(index));
-  if (isCertain) return [...others, ...restored];
-  return args.length > flagsMissingValue.length ? ['…', ...restored] : restored;
-}
-
-function isMissingValue({ option, value }: SwallowedFlag): boolean {
-  return option?.required === true && value === null;
-}
-
-/** Returns the indexes of the arguments that look most like a value for this flag. */
-function candidatesFor(flag: SwallowedFlag, args: readonly string[]): readonly number[] {
-  // A number like `0.2`, or a range like `0-50`.
-  const isNumber = (arg: string) => /^[0-9.]+(?:-[0-9]+)?$/.test(arg);
-  const isServer = (arg: string) => UID.test(arg.toUpperCase());
-  const isWord = (arg: string) => !isNumber(arg) && !isServer(arg);
-  const isPath = (arg: string) => isWord(arg) && /[./\\]/.test(arg);
-  const placeholder = placeholderOf(flag);
-  const wantsPath = /^(?:FILES?|DIR)$/.test(placeholder);
-  // The placeholder for a server is `UID`, or an example name such as `B`.
-  const wantsServer = /^(?:UID|[A-E])$/.test(placeholder);
-  // The predicates are in order of preference: the first one that any argument passes is used.
-  let predicates = [isNumber, isWord];
-  if (wantsPath) predicates = [isPath, isWord];
-  if (wantsServer) predicates = [isServer];
-  const matches = predicates.map((fits) => args.flatMap((arg, index) => (fits(arg) ? index : [])));
-  const best = matches.find(({ length }) => length > 0) ?? [];
-  // Skip the first server name: it is the program's positional argument.
-  return best.length > 1 && predicates[0] === isServer ? best.slice(1) : best;
-}
-
-/** Returns the name of a flag's value in capitals: FILE for `--cluster <FILE>`. */
-function placeholderOf({ option }: SwallowedFlag): string {
-  return /<(.+?)(?:\.\.\.)?>/.exec(option?.flags ?? '')?.[1]?.toUpperCase() ?? '';
 }

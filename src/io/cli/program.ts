@@ -6,23 +6,10 @@ import { DEFAULT_COLUMNS, proseColumns } from '../../trace/wrap-columns.ts';
 import { keepPathsWhole, wrapSafely } from './advice.ts';
 import { normalizeValues } from './argument-values.ts';
 import { printFatalError, UsageError } from './failure.ts';
-import {
-  commandLine,
-  npmScript,
-  readPackageVersion,
-  rewriteCommandsForNpx,
-  suggestCommand,
-} from './invocation.ts';
+import { commandLine, npmScript, readPackageVersion, rewriteCommandsForNpx } from './invocation.ts';
 import { checkNpmFlags } from './npm-flags.ts';
 import { exitIfOutputFails } from './redirected.ts';
-import {
-  type Correction,
-  checkOperands,
-  cleanArguments,
-  correctionIfValid,
-  findOption,
-  fixFlagSpelling,
-} from './typos.ts';
+import { checkFlags, checkOperands } from './typos.ts';
 
 /** The help text of the option `--key-file <FILE>`. */
 export const KEY_FILE_HELP = 'a private file with the shared key (or set PAXOS_KEY)';
@@ -87,26 +74,11 @@ export function onSignal(signal: string, listener: () => void): () => void {
   return () => process.off(signal, deduplicatingListener);
 }
 
-export interface ParseOptions {
-  /**
-   * Suggests a correction for a mistake that is specific to one program, or returns null. It
-   * receives the arguments after misspelled flags were fixed.
-   */
-  readonly correct?: (args: readonly string[]) => Correction | null;
-  /** Trailing arguments that are not parsed. They are appended to a suggested command. */
-  readonly rest?: readonly string[];
-}
-
 /**
  * Parses `args`, and returns the operands; the options are then in `command`. Resolves the option
- * values that are paths, and trims whitespace from most others. Throws a `UsageError`, with the
- * corrected command if the mistake is recognisable.
+ * values that are paths, and trims whitespace from most others. Throws a `UsageError`.
  */
-export function parseArguments(
-  command: Command,
-  args: readonly string[],
-  { correct = () => null, rest = [] }: ParseOptions = {},
-): readonly string[] {
+export function parseArguments(command: Command, args: readonly string[]): readonly string[] {
   command.exitOverride().allowExcessArguments(false);
   command.option('--version', 'print the version');
   command.on('option:version', () => {
@@ -118,51 +90,39 @@ export function parseArguments(
     writeOut: (help) => writeHelp(rewriteCommandsForNpx(help)),
     outputError: () => {}, // `printFatalError` prints these errors, like all others
   });
-  keepPathsWhole(...rest);
-  checkNpmFlags(command, args, rest);
-  const words = cleanArguments(command, args);
+  checkNpmFlags(command, args);
+  // Unlike npm, pnpm passes on the `--` of `run server -- A`.
+  const isPnpm = npmScript() !== null && process.env['npm_config_user_agent']?.startsWith('pnpm');
+  const words = checkFlags(command, args.slice(isPnpm && args[0] === '--' ? 1 : 0));
   try {
     command.parse(words, { from: 'user' });
-    checkOperands(command, words, rest);
-    return normalizeValues(command);
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     if (error.exitCode === 0) process.exit(0); // commander has printed the help
-    const diagnosis = diagnose(command, error, words, correct);
-    const { why } = diagnosis;
-    if (diagnosis.args === null) throw new UsageError(`${why}; ${formatHelpHint(command)}`);
-    const suggestion = suggestCommand('; try: ', command.name(), [...diagnosis.args, ...rest]);
-    // If the whole command cannot be shown, the corrected flags still can.
-    const flags = diagnosis.args.filter((arg) => findOption(command, arg) && !words.includes(arg));
-    const hint = flags.length > 0 ? `use ${flags.join(' ')}` : formatHelpHint(command);
-    throw new UsageError(why + (suggestion || `; ${hint}`));
+    if (error.code === 'commander.excessArguments') checkOperands(command, words);
+    throw new UsageError(`${describeParseError(command, error)}; ${formatHelpHint(command)}`);
   }
+  checkOperands(command, words);
+  return normalizeValues(command);
 }
 
-/** Explains an error of commander. `args` is the corrected command line, or null. */
-function diagnose(
-  command: Command,
-  { code, message }: CommanderError,
-  typedArgs: readonly string[],
-  suggestCorrection: NonNullable<ParseOptions['correct']>,
-): { readonly why: string; readonly args: readonly string[] | null } {
-  const isExcess = code === 'commander.excessArguments';
-  const excess = command.args.slice(command.registeredArguments.length);
-  keepPathsWhole(...excess);
-  // Strip the `error: ` prefix and the final period from commander's message.
-  const reason = isExcess
-    ? `too many arguments: ${excess.map((word) => JSON.stringify(word)).join(' ')}`
-    : message.replace(/^error: |\.$/g, '').replaceAll('\n', ' ');
-  const why = shorten(reason, MAX_REASON_COLUMNS);
-  const correctedArgs = fixFlagSpelling(command, typedArgs);
-  const isTypo = isExcess || code === 'commander.unknownOption';
-  const isIncomplete = code === 'commander.missingArgument';
-  const programCorrection = isTypo || isIncomplete ? suggestCorrection(correctedArgs) : null;
-  const correction =
-    programCorrection ?? (isTypo ? correctionIfValid(command, why, correctedArgs) : null);
-  return (
-    correction ?? { why: isExcess ? `${why} (a value with spaces needs quotes)` : why, args: null }
-  );
+/** Returns commander's message, with the operands that it expected if those are the problem. */
+function describeParseError(command: Command, { code, message }: CommanderError): string {
+  const operands = command.registeredArguments;
+  if (code === 'commander.excessArguments') {
+    const excess = command.args.slice(operands.length);
+    keepPathsWhole(...excess);
+    const quoted = excess.map((word) => JSON.stringify(word)).join(' ');
+    const names = operands.map((operand) => operand.name().toUpperCase()).join(' ');
+    const expected =
+      names === '' ? 'only flags' : `${names} (an argument with spaces needs quotes)`;
+    return `too many arguments: ${shorten(quoted, MAX_REASON_COLUMNS)}; expected ${expected}`;
+  }
+  // Strip the `error: ` prefix and the final period.
+  const reason = message.replace(/^error: |\.$/g, '').replaceAll('\n', ' ');
+  const missing = code === 'commander.missingArgument' ? operands[command.args.length] : undefined;
+  if (missing?.description) return `${reason} (${missing.description})`;
+  return shorten(reason, MAX_REASON_COLUMNS);
 }
 
 /**

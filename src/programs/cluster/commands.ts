@@ -4,7 +4,6 @@
  * stories.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import { closestName } from '../../io/cli/typos.ts';
 import { normalizeUid } from '../../io/cluster.ts';
 import { validateValue } from '../client/options.ts';
 import type { Direction } from './udp-relay.ts';
@@ -122,13 +121,7 @@ export function parseClusterCommand(line: string, uids: readonly Uid[]): Cluster
   const [, word = '', args = ''] = FIRST_WORD_AND_REST.exec(line.trim()) ?? [];
   const spec = findSpec(word.toLowerCase());
   if (spec !== undefined) return spec.parse(args, uids);
-  const suggestion = closestName(
-    word,
-    COMMAND_SPECS.flatMap(({ names }) => names),
-  );
-  const advice =
-    suggestion === null ? '"help" lists the commands' : `did you mean "${suggestion}"?`;
-  return `there is no command "${word}"; ${advice}`;
+  return `there is no command "${word}"; "help" lists the commands`;
 }
 
 /** Whether a line is a valid command that acts on a server process. */

@@ -13,7 +13,6 @@ import { rewriteCommandsForNpx, shellQuote } from '../../io/cli/invocation.ts';
 import { wrapProse } from '../../io/cli/print-prose.ts';
 import { flushOutput, onSignal, parseArguments, parseWholeNumber } from '../../io/cli/program.ts';
 import { checkLogIsComplete } from '../../io/cli/redirected.ts';
-import { classifyArguments } from '../../io/cli/typos.ts';
 import { type Cluster, formatAddress } from '../../io/cluster.ts';
 import { exitCleanly, makeNonBlocking, wantsColour } from '../../io/host/terminal.ts';
 import { printable } from '../../trace/printable.ts';
@@ -66,15 +65,7 @@ export async function runClusterProgram(
     .option('--no-color', 'no colours')
     .option('-v, --verbose', 'make the servers print all events')
     .addHelpText('after', HELP + startExamples);
-  // Suggests `--servers 5` if the user typed only `5`.
-  const correct = (respelledArgs: readonly string[]) => {
-    const { operands, options, unknown } = classifyArguments(command, respelledArgs);
-    const isOneDigit = /^[1-9]$/.test(operands.join(' '));
-    if (!isOneDigit || unknown.length > 0) return null;
-    const why = 'too many arguments: to set the number of servers, use --servers';
-    return { why, args: [...options, '--servers', ...operands] };
-  };
-  parseArguments(command, args, { correct });
+  parseArguments(command, args);
   const options = command.opts();
   const servers = parseWholeNumber('--servers', options['servers'] ?? '3', 1, MAX_SERVERS);
   const listenOptions = parseListenOptions(command);

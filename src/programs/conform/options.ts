@@ -4,7 +4,7 @@ import { keepPathsWhole } from '../../io/cli/advice.ts';
 import { UsageError } from '../../io/cli/failure.ts';
 import { commandLine } from '../../io/cli/invocation.ts';
 import { parseArguments, parseWholeNumber } from '../../io/cli/program.ts';
-import { hasOnlyFlags } from '../../io/cli/typos.ts';
+import { looksLikeFlags } from '../../io/cli/typos.ts';
 import {
   DEFAULT_SEED,
   REQUIRED_STAGES,
@@ -73,7 +73,7 @@ export function readOptions(args: readonly string[]): Options {
     )
     .addHelpText('after', HELP);
   const { ownArgs, serverArgv } = splitArguments(command, args);
-  parseArguments(command, ownArgs, { rest: serverArgv });
+  parseArguments(command, ownArgs);
   const { init, list, stage, seed, timeout, json = false, verbose = false } = command.opts();
 
   if (init !== undefined || list !== undefined) {
@@ -115,7 +115,7 @@ function splitArguments(
     const hasValue = option?.required || (option?.optional && !args[end + 1]?.startsWith('-'));
     end += hasValue ? 2 : 1;
   }
-  if (hasOnlyFlags(command, args[end] ?? '')) end += 1; // a wrong dash, which the parser reports
+  if (looksLikeFlags(args[end] ?? '')) end += 1; // a wrong dash, which the parser reports
   const ownArgs = args.slice(0, end);
   if (args[end] === '--') return { ownArgs, serverArgv: args.slice(end + 1) };
 

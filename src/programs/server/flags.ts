@@ -4,13 +4,10 @@ import { Command, type Option, type OptionValues } from 'commander';
 import { DEFAULT_STATE_DIR } from '../../../config.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { DEFAULT_WINDOW_MS } from '../../heartbeat-strategy.ts';
-import { UsageError } from '../../io/cli/failure.ts';
-import { suggestCommand } from '../../io/cli/invocation.ts';
 import { KEY_FILE_HELP, parseArguments, useShortHelp } from '../../io/cli/program.ts';
-import { classifyArguments, findOption } from '../../io/cli/typos.ts';
-import { normalizeUid } from '../../io/cluster.ts';
+import { findOption } from '../../io/cli/typos.ts';
+import { parseServerName } from '../../io/cluster.ts';
 import { MIN_KEY_BYTES } from '../../io/udp/envelope.ts';
-import { UID } from '../../validation/shapes.ts';
 
 /** Adds the flags that select the kind of cluster. The simulator and the chaos tool share them. */
 export function addKindFlags(command: Command): Command {
@@ -147,49 +144,19 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   const command = createCommand();
   if (args.includes('all')) command.addHelpText('after', EXAMPLES);
   else shortenHelp(command);
-  const uid = parseServerArguments(command, args);
+  const [name = ''] = parseArguments(command, args);
+  if (command.opts()['heartbeats'] === true) command.setOptionValue('master', true);
   const flags = command.opts();
   const isGiven = (option: Option) => flags[option.attributeName()] !== undefined;
-  const { options, unknown } = classifyArguments(command, args);
+  // The name may also be a flag's value, as in `A --prefer A`.
+  const isFlagOrValue = (arg: string, index: number) =>
+    (arg !== name && arg !== '--') || findOption(command, args[index - 1] ?? '')?.required;
   return {
-    uid,
+    uid: parseServerName(name),
     flags,
-    typedFlags: [...options, ...unknown], // the latter are like `--state-dir=state` or `-vq`
+    typedFlags: args.filter(isFlagOrValue),
     needsExtensions: command.options
       .filter(isGiven)
       .some((flag) => EXTENSION_FLAG.test(flag.name())),
   };
-}
-
-/** Parses the arguments, and returns the name of the server. Throws a `UsageError`. */
-function parseServerArguments(command: Command, args: readonly string[]): Uid {
-  // Recognises common mistakes. Returns what is wrong and the arguments to suggest, or null.
-  const suggestCorrection = (typedArgs: readonly string[]) => {
-    const { operands, options, unknown } = classifyArguments(command, typedArgs);
-    // These flags do not exist, but people try them.
-    const addressFlag = unknown.find((flag) => /^(?:-p|--port|--host)(?:=|$)/.test(flag));
-    if (addressFlag !== undefined) {
-      const advice = "a server's address is set in config.ts, or in the file given with --cluster";
-      throw new UsageError(`unknown option '${addressFlag}': ${advice}`);
-    }
-    const [first, second] = operands;
-    if (first === undefined && unknown.length === 0) {
-      return { why: "missing required argument 'uid', the server's name", args: ['A', ...options] };
-    }
-    const areServers = operands.every((word) => UID.test(normalizeUid(word)));
-    if (first === undefined || second === undefined || !areServers || unknown.length > 0)
-      return null;
-    const why = 'too many arguments: start each server in a terminal of its own';
-    return { why, args: [first, ...options] };
-  };
-  const [name = ''] = parseArguments(command, args, { correct: suggestCorrection });
-  if (command.opts()['heartbeats'] === true) command.setOptionValue('master', true);
-  if (UID.test(normalizeUid(name))) return normalizeUid(name);
-  const why = `a server name must be like D or D2, not ${JSON.stringify(name)}`;
-  // The invalid name may be a flag that was typed without its dashes.
-  const flag = findOption(command, `--${name}`)?.long;
-  const otherArgs = args.filter((arg) => arg !== name);
-  if (flag !== undefined) otherArgs.unshift(flag);
-  const correctedArgs = flag === '--help' ? [flag] : ['A', ...otherArgs];
-  throw new UsageError(why + suggestCommand('; try: ', command.name(), correctedArgs));
 }

@@ -49,7 +49,7 @@ test('advice, prose and help leave a line whole if a break could split its path 
 });
 
 test('a fatal error fits the terminal, except for its command', NEEDS_TERMINAL, async (t) => {
-  const program = startInTerminal(t, 'server.ts', ['A', '--mastre', '--verbose', '--no-color']);
-  await program.waitForOutput(/ended with 2/);
-  assert.match(program.stdout, /^ {2}node .* A --master --verbose --no-color\r$/m);
+  const program = startInTerminal(t, 'src/programs/exercises/exercises.ts', ['18', '--answers']);
+  await program.waitForOutput(/ended with 1/);
+  assert.match(program.stdout, /^ {2}npm run exercises -- \S+\.adoc --answers\r$/m);
 });

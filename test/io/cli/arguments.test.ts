@@ -68,47 +68,31 @@ function captureWarnings(t: TestContext): readonly string[] {
 }
 
 suite('A mistyped flag', () => {
-  for (const [typed, corrected] of [
-    [['--mastr'], '--master'],
-    [['--matser', '--seed', '5'], '--master --seed 5'],
-    [['-master'], '--master'],
-    [['--leader'], '--master'],
-    [['--MASTER'], '--master'],
-    [['--master=true'], '--master'],
-    [['a.txt', '\u2014master'], 'a.txt --master'],
-    [['a.txt', 'master'], 'a.txt --master'],
-    [['--stateDir=my state'], '--state-dir "my state"'],
-    [['--state', 'x'], '--state-dir x'],
-    [['--seed 5'], '--seed 5'],
-    [['a.txt', '--seed', '=', '5'], 'a.txt --seed 5'],
-    [['-output', 'x.svg'], '--output x.svg'],
-    [['--', 'a.txt', '--master'], 'a.txt --master'],
+  for (const [typed, expected] of [
+    [['--mastr'], /^unknown option '--mastr' \(Did you mean --master\?\); see --help$/],
+    [['-master'], /^unknown option '-master'; see --help$/],
+    [['--master=true'], /^unknown option '--master=true'/],
+    [['--seed 5'], /^unknown option '--seed 5'/],
+    [['a.txt', '—master'], /^unknown option '—master': a flag begins with two plain hyphens/],
+    [['a.txt', 'master'], /^too many arguments: "master"; expected FILE .*; see --help$/],
+    [['-output', 'x.svg'], /^unknown option '-output': write --output$/],
   ] as const) {
-    test(`is refused with the corrected command: ${JSON.stringify(typed)}`, () => {
-      const [, advice] = catchUsageError(() => parse(...typed)).split('; try: ');
-      assert.equal(advice, `npm run draw -- ${corrected}`);
+    test(`is refused: ${JSON.stringify(typed)}`, () => {
+      assert.match(
+        catchUsageError(() => parse(...typed)),
+        expected,
+      );
     });
   }
 
-  test('gets no suggestion if the corrected command would also be invalid', () => {
-    assert.match(
-      catchUsageError(() => parse('--mastr', '--nonsense')),
-      /; see --help$/,
-    );
-    assert.match(
-      catchUsageError(() => parse('a', 'b')),
-      /^too many arguments: "b" .*; see --help$/,
-    );
-  });
-
   test('is not taken for a path if it has a long dash', () => {
-    assert.throws(() => parse('—help'), /unknown option '—help'; try: .* --help$/);
+    assert.throws(() => parse('—help'), /unknown option '—help'/);
     assert.throws(() => parse('--state-dir', '—master'), /is followed by the flag —master/);
     assert.deepEqual(parse('--', '—help').operands, ['—help']);
   });
 
   test('is not taken for the server that conform starts if it has a long dash', () => {
-    assert.throws(() => readConformOptions(['—list']), /; try: .* --list$/);
+    assert.throws(() => readConformOptions(['—list']), /unknown option '—list'/);
   });
 
   test('is not parsed as the value of the preceding flag', () => {
@@ -117,10 +101,12 @@ suite('A mistyped flag', () => {
       /^--state-dir needs a value/,
     );
   });
+});
 
-  test('gets a suggestion from the server', () => {
-    assert.throws(() => parseCommandLine(['A', 'store']), /try: .* A --store$/);
-  });
+test("parseCommandLine separates the server's name from an equal value of a flag", () => {
+  const flags = ['--prefer', 'A', '-vq', '--state-dir=A'];
+  assert.deepEqual(parseCommandLine(['A', ...flags]).typedFlags, flags);
+  assert.deepEqual(parseCommandLine([...flags, '--', 'A']).typedFlags, flags);
 });
 
 suite('A value on the command line', () => {
@@ -185,49 +171,51 @@ suite('A flag that npm consumed because -- was missing', () => {
   test('is refused with npm.cmd on Windows, where PowerShell may have dropped the --', (t) => {
     startByNpm(t, { master: 'true' });
     pretendPlatform(t, 'win32');
-    assert.match(catchUsageError(parse), /PowerShell .*: npm\.cmd run x -- --master$/);
+    assert.match(catchUsageError(parse), /PowerShell .*: npm\.cmd run x -- ARGUMENTS$/);
   });
 
-  for (const [settings, args, corrected] of [
+  for (const [settings, args, flags] of [
     [{ master: 'true' }, [], '--master'],
-    [{ mastr: 'true' }, ['a.txt'], 'a.txt --master'],
-    [{ seed: '5' }, [], '--seed 5'],
-    [{ seed: 'true', o: 'true' }, ['x.svg', '5'], '--output x.svg --seed 5'],
-    [{ seed: 'true', runs: 'true' }, ['1', '2'], '--runs N --seed N'],
-    [{ o: 'true' }, ['a.txt', 'x.svg'], '… --output FILE'],
-    [{ master: 'true', loglevel: 'verbose' }, [], '--master --verbose'],
+    [{ mastr: 'true' }, ['a.txt'], '--mastr'],
+    [{ seed: '5' }, [], '--seed'],
+    [{ seed: 'true', o: 'true' }, ['x.svg', '5'], '--output, --seed'],
+    [{ master: 'true', loglevel: 'verbose' }, [], '--master, --verbose'],
   ] as const) {
-    test(`is refused with the corrected command (npm config ${JSON.stringify(settings)})`, (t) => {
+    test(`is refused by name (npm config ${JSON.stringify(settings)})`, (t) => {
       startByNpm(t, settings);
-      const [, advice] = catchUsageError(() => parse(...args)).split(', as in: ');
-      assert.equal(advice, `${IS_WINDOWS ? 'npm.cmd' : 'npm'} run x -- ${corrected}`);
-    });
-  }
-
-  for (const [settings, corrected] of [
-    [{ read_only: 'true' }, 'A --read'],
-    [{ replace_registry_host: 'B=D' }, 'A --replace B=D'],
-    [{ all: 'true', yes: 'true' }, 'A --any'],
-    [{ 5: 'true' }, 'A -5'],
-  ] as const) {
-    test(`makes the client print the corrected command: ${JSON.stringify(settings)}`, (t) => {
-      startByNpm(t, settings);
+      const message = catchUsageError(() => parse(...args));
+      assert.ok(message.startsWith(`npm kept ${flags} for itself; `), message);
       assert.ok(
-        catchUsageError(() => readClientOptions(['A'], 'keys')).endsWith(`-- ${corrected}`),
+        message.endsWith(`: ${IS_WINDOWS ? 'npm.cmd' : 'npm'} run x -- ARGUMENTS`),
+        message,
       );
     });
   }
 
-  test('makes the server print the corrected command', (t) => {
+  for (const [settings, flag] of [
+    [{ read_only: 'true' }, '--read'],
+    [{ replace_registry_host: 'B=D' }, '--replace'],
+    [{ all: 'true', yes: 'true' }, '--any'],
+    [{ timout: 'true' }, '--timout'],
+    [{ 5: 'true' }, '-5'],
+  ] as const) {
+    test(`is refused by the client: ${JSON.stringify(settings)}`, (t) => {
+      startByNpm(t, settings);
+      const message = catchUsageError(() => readClientOptions(['A', '5'], 'keys'));
+      assert.ok(message.startsWith(`npm kept ${flag} for itself; `), message);
+    });
+  }
+
+  test('is refused by the server', (t) => {
     startByNpm(t, { store: 'true' });
-    assert.throws(() => parseCommandLine(['A']), / run x -- A --store$/);
+    assert.throws(() => parseCommandLine(['A']), /npm kept --store for itself/);
   });
 
   test('causes only a warning if it is also an npm flag, such as --verbose', (t) => {
     startByNpm(t, { loglevel: 'verbose' });
     const warnings = captureWarnings(t);
     assert.equal(parse().flags['verbose'], undefined);
-    assert.match(warnings.join('\n'), /^warning: npm kept --verbose .* run x -- --verbose$/);
+    assert.match(warnings.join('\n'), /^warning: npm kept --verbose .* run x -- ARGUMENTS$/);
   });
 
   test('is not reported if it comes from .npmrc, or was also given after --', (t) => {

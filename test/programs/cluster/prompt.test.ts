@@ -69,7 +69,7 @@ suite('The cluster prompt', () => {
         'read A B',
         '"read" takes a server and optionally "local", like "read A local", but got "A B"',
       ],
-      ['stauts', 'there is no command "stauts"; did you mean "status"?'],
+      ['stauts', 'there is no command "stauts"; "help" lists the commands'],
       ['kill d', 'there is no server "d" in this cluster, only A, B, C'],
       [
         'cut',

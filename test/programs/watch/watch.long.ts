@@ -556,7 +556,7 @@ suite('npm run watch', { concurrency: true }, () => {
 
   test('rejects invalid arguments with exit code 2', async () => {
     for (const [args, reason] of [
-      [[], /^error: missing required argument 'traces'; see --help\n$/],
+      [[], /^error: missing required argument 'traces' \(.+\); see --help\n$/],
       [['a', 'a'], /^error: the trace file a is given twice: pass each file once\n$/],
       [['a', '--port', '70000'], /^error: --port must be/],
       [
