@@ -18,12 +18,7 @@ const DISCARD_BATCH_SIZE = 1_000;
  * before its cause.
  */
 export function mergeTraces(traces: readonly (readonly TraceEvent[])[]): TraceEvent[] {
-  return [...mergeStreams(traces.map((trace) => trace.values()))];
-}
-
-/** Merges like `mergeTraces`, but lazily, for traces of any length. */
-export function mergeStreams(traces: readonly Iterator<TraceEvent>[]): Generator<TraceEvent> {
-  return new Merge(traces).all();
+  return [...new Merge(traces.map((trace) => trace.values())).all()];
 }
 
 /** One input trace, with a buffer of events that are read but not yet emitted. */
