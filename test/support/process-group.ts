@@ -1,6 +1,6 @@
 /** Starts processes that end with this one, together with their children, however this one ends. */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
-import { signalGroup } from '../../src/io/processes/process-tree.ts';
+import { signalGroup } from '../../src/io/processes/process-groups.ts';
 import { reapAfterExit } from '../../src/io/processes/reaper.ts';
 import { IS_WINDOWS } from './platform.ts';
 

@@ -15,8 +15,8 @@ import { performance } from 'node:perf_hooks';
 import type { Writable } from 'node:stream';
 import { printAdvice } from '../../io/cli/advice.ts';
 import { describeError, errorCodeOf } from '../../io/cli/failure.ts';
+import { ProcessGroups } from '../../io/processes/process-groups.ts';
 import { SuspendAwareClock } from '../../suspend-aware-clock.ts';
-import { ProcessGroups } from './process-groups.ts';
 import { Watchdog } from './watchdog.ts';
 
 export const CANNOT_RUN_EXIT_CODE = 126;

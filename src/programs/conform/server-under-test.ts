@@ -3,7 +3,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { UsageError } from '../../io/cli/failure.ts';
-import { killProcessTree } from '../../io/processes/process-tree.ts';
+import { killProcessTree } from '../../io/processes/process-groups.ts';
 import { reapAfterExit } from '../../io/processes/reaper.ts';
 import { explainSpawnError, findBatchFile, launchOf } from './launch.ts';
 import type { Terminal } from './terminal.ts';

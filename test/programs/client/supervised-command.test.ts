@@ -7,8 +7,8 @@ import { createReadStream, existsSync, readFileSync, writeFileSync } from 'node:
 import { delimiter, join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { suite, type TestContext, test } from 'node:test';
+import { ProcessGroups } from '../../../src/io/processes/process-groups.ts';
 import { startUnderLock } from '../../../src/programs/client/hold.ts';
-import { ProcessGroups } from '../../../src/programs/client/process-groups.ts';
 import { MAX_GRACE_MS, suspendAwareNow } from '../../../src/programs/client/supervised-command.ts';
 import { longTest } from '../../support/extent.ts';
 import { NEEDS_SH } from '../../support/platform.ts';

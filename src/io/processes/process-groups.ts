@@ -3,11 +3,13 @@
  * `setsid` moves into a group of its own. Only its parent links it to the command, so it must be
  * found before a signal ends that parent.
  */
+import { spawnSync } from 'node:child_process';
 import { performance } from 'node:perf_hooks';
-import { groupsOfTree, signalGroup } from '../../io/processes/process-tree.ts';
 
 /** How long `resume` repeats SIGCONT. */
 const REPEAT_RESUME_MS = 2_000;
+/** How long `killProcessTree` searches for groups. */
+const SEARCH_TIMEOUT_MS = 10_000;
 
 export class ProcessGroups {
   /** The command's own group. */
@@ -19,7 +21,7 @@ export class ProcessGroups {
   isSuspended = false;
   #resumeUntilMs = 0;
 
-  constructor(first: number, onChange: (groups: readonly number[]) => void) {
+  constructor(first: number, onChange: (groups: readonly number[]) => void = () => {}) {
     this.#first = first;
     this.#onChange = onChange;
     this.known = [first];
@@ -70,5 +72,50 @@ export class ProcessGroups {
     if (groups.length === this.known.length) return;
     this.known = groups;
     this.#onChange(groups);
+  }
+}
+
+/**
+ * Sends SIGKILL to the process group of `leader`, and to the groups of its descendants. Without
+ * `ps`, it kills only the first group.
+ */
+export function killProcessTree(leader: number): void {
+  const groups = new ProcessGroups(leader);
+  // Suspend them first. Killing a group would reparent its children before `ps` has listed them,
+  // and letting it run would allow a server to finish a disk write.
+  groups.suspend(SEARCH_TIMEOUT_MS);
+  for (const group of groups.known) signalGroup(group, 'SIGKILL');
+}
+
+/**
+ * Returns the process groups `roots`, followed by the groups of all descendants of their members.
+ * Returns null if `ps` is missing, fails, or takes longer than `timeoutMs`.
+ */
+function groupsOfTree(roots: readonly number[], timeoutMs: number): number[] | null {
+  const { status, stdout } = spawnSync('ps', ['-A', '-o', 'pid=', '-o', 'ppid=', '-o', 'pgid='], {
+    timeout: Math.ceil(timeoutMs),
+    killSignal: 'SIGKILL',
+  });
+  if (status !== 0) return null;
+  const processes = [...String(stdout).matchAll(/(\d+) +(\d+) +(\d+)/g)].map((match) => {
+    return { pid: Number(match[1]), parent: Number(match[2]), group: Number(match[3]) };
+  });
+  const groupOf = new Map(processes.map(({ pid, group }) => [pid, group]));
+  const groups = new Set(roots);
+  // This loop also visits the groups that it adds.
+  for (const parentGroup of groups) {
+    for (const { parent, group } of processes) {
+      if (groupOf.get(parent) === parentGroup) groups.add(group);
+    }
+  }
+  return [...groups];
+}
+
+/** Sends `signal` to a process group. Returns false if all its processes have already ended. */
+export function signalGroup(group: number, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(-group, signal);
+  } catch {
+    return false;
   }
 }
