@@ -68,7 +68,7 @@ test('on an unsupported Node version, the server prints the required version and
     /^error: this program needs Node 20\.19 or later, but you are running v.*\n$/,
   );
   assert.equal(status, 1);
-  assert.equal(manifest.engines.node, '>=20.19');
+  assert.equal(manifest.engines.node, '^20.19 || >=22.12');
 });
 
 test('pnpm and npm have the same settings for install scripts', () => {

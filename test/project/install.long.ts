@@ -10,7 +10,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { copySources } from '../programs/book/project-copy.ts';
 import { temporaryDirectory } from '../support/processes.ts';
@@ -28,6 +28,7 @@ function createCheckout(t: TestContext, packages: readonly string[]) {
   copySources(root);
   mkdirSync(join(root, 'node_modules'));
   for (const path of packages.map((name) => join('node_modules', name))) {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
     symlinkSync(join(PROJECT, path), join(root, path), 'junction');
   }
   const shell = (command: string, variables: object = {}) => {

@@ -12,8 +12,8 @@ import { suite, test } from 'node:test';
 import fc, { type Arbitrary } from 'fast-check';
 import { EMPTY_CHAIN } from '../../src/chain.ts';
 import { Failure } from '../../src/io/cli/failure.ts';
-import { parseJson } from '../../src/io/cli/lenient-json.ts';
 import { formatAddress, parseCluster } from '../../src/io/cluster.ts';
+import { parseClusterText } from '../../src/io/cluster-file.ts';
 import { JsonStateFile, parseStateFile } from '../../src/io/disk/json-state-file.ts';
 import { readTraces } from '../../src/io/trace-files/read-traces.ts';
 import { parseScript } from '../../src/learn/playground/script.ts';
@@ -279,12 +279,6 @@ suite('Snapshots', () => {
 });
 
 suite('Cluster files', () => {
-  test('parseJson returns the data that was written, with or without comments', () =>
-    forAll(150, fc.tuple(data, fc.nat(2)), ([value, indent]) => {
-      const file = `// one\n${JSON.stringify(value, null, indent)} /* two */`;
-      assert.deepEqual(parseJson(file), value);
-    }));
-
   test('parseCluster reads the addresses that formatAddress writes', () => {
     const hosts = fc.oneof(
       fc.tuple(fc.nat(255), fc.nat(255)).map(([a, b]) => `10.0.${a}.${b}`),
@@ -305,7 +299,7 @@ suite('Cluster files', () => {
       withDamagedField([cluster]).map((damaged) => JSON.stringify(damaged)),
       withTypo([JSON.stringify(cluster, null, 2)]),
     );
-    return assertFailsCleanly(400, files, (file) => parseCluster(parseJson(file)));
+    return assertFailsCleanly(400, files, parseClusterText);
   });
 });
 

@@ -394,6 +394,15 @@ suite('The installed npm package', () => {
     assert.equal(modules.filter((url) => url.endsWith('/dist/server.js')).length, 2);
   });
 
+  test('reads a cluster file that has a comment, and is saved in UTF-16', async () => {
+    const text = '\ufeff{\r\n"A": "127.0.0.1:1", // first\r\n"A": "127.0.0.1:2"}';
+    writeFileSync(join(appDirectory, 'twice.json'), text, 'utf16le');
+    assert.match(
+      await runAndExpectFailure(COMMAND, 'client', 'A', 'x', '--cluster', 'twice.json'),
+      /^error: .* line 3 has the duplicate key "A"\n$/,
+    );
+  });
+
   test("checks a user's TypeScript with multi-paxos invent", async () => {
     assert.match(await runAndExpectFailure(COMMAND, 'invent', '--once'), /Which of your four/);
   });

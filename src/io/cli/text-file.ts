@@ -1,8 +1,9 @@
 /**
- * Tolerant reading of text files that users write. It accepts byte order marks, UTF-16,
- * and LF, CRLF or CR line endings. Invalid input causes an `Error` that names the line.
+ * Reads text files that users write. A file is UTF-8, unless its byte order mark says UTF-16. Any
+ * other encoding causes an `Error` that names the line. Lines may end with LF, CRLF or CR.
  */
 import { closeSync, openSync, readSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { TextDecoder } from 'node:util';
 
 const NEWLINE = 10;
@@ -11,41 +12,25 @@ const MAX_LINE_BYTES = 1 << 20;
 /** The limit for a text that is read as a whole, such as a cluster file or a story. */
 const MAX_TEXT_BYTES = 16 * 2 ** 20;
 const CHUNK_BYTES = 64 * 1_024;
+/** No byte order mark begins with a lower byte. */
+const MIN_MARK_BYTE = 0xef;
 
-/** Decodes a text that arrives in pieces, according to its byte order mark, or as UTF-8. */
-export class ChunkDecoder {
-  #decoder: TextDecoder | null = null;
-  #firstBytes: Uint8Array = new Uint8Array();
-
-  /** Decodes the next chunk. Throws a `TypeError` if the bytes are invalid in the encoding. */
-  decode(bytes: Uint8Array): string {
-    if (this.#decoder !== null) return this.#decoder.decode(bytes, { stream: true });
-    this.#firstBytes = Buffer.concat([this.#firstBytes, bytes]);
-    return this.#firstBytes.length < 2
-      ? ''
-      : this.#createDecoder().decode(this.#firstBytes, { stream: true });
-  }
-
-  /** Returns the remaining text. Call it after the last chunk. */
-  end(): string {
-    return this.#decoder === null
-      ? this.#createDecoder().decode(this.#firstBytes)
-      : this.#decoder.decode();
-  }
-
-  #createDecoder(): TextDecoder {
-    const [first, second] = this.#firstBytes;
-    let encoding = 'utf-8';
-    if (first === 0xff && second === 0xfe) encoding = 'utf-16le';
-    if (first === 0xfe && second === 0xff) encoding = 'utf-16be';
-    this.#decoder = new TextDecoder(encoding, { fatal: true });
-    return this.#decoder;
-  }
+/** Returns the encoding that a text's byte order mark names, or null if it has none. */
+export function markedEncoding(bytes: Uint8Array): string | null {
+  // Few files have a mark, and loading the library would slow the start of every server and client.
+  if ((bytes[0] ?? 0) < MIN_MARK_BYTE) return null;
+  const library: typeof import('@exodus/bytes/encoding-lite.js') = createRequire(import.meta.url)(
+    '@exodus/bytes/encoding-lite.js',
+  );
+  return library.getBOMEncoding(bytes);
 }
 
-/** Whether the first byte is that of a byte order mark. */
-export function hasByteOrderMark([first]: Uint8Array): boolean {
-  return first === 0xef || first === 0xfe || first === 0xff;
+/**
+ * Returns the decoder for a text that begins with these bytes, which must be at least two unless
+ * the text is shorter. The decoder throws a `TypeError` for invalid bytes.
+ */
+export function decoderFor(firstBytes: Uint8Array): TextDecoder {
+  return new TextDecoder(markedEncoding(firstBytes) ?? 'utf-8', { fatal: true });
 }
 
 /** Reads a text file, and converts its line endings to `\n`. */
@@ -106,10 +91,10 @@ function checkSize(bytes: number, maxBytes: number): void {
 
 /** Decodes the bytes of a text file, as `readText` does. Throws an `Error` if they are not text. */
 export function decodeTextFile(bytes: Uint8Array): string {
+  const decoder = decoderFor(bytes);
   let text: string;
   try {
-    const decoder = new ChunkDecoder();
-    text = decoder.decode(bytes) + decoder.end();
+    text = decoder.decode(bytes);
   } catch {
     throw new Error(`${lineOfFirst('\ufffd', bytes)} is not UTF-8: save the file as UTF-8`);
   }
@@ -127,15 +112,15 @@ export async function* readStreamLines(
   stream: AsyncIterable<Uint8Array>,
   maxBytes = MAX_LINE_BYTES,
 ): AsyncGenerator<string> {
-  const decoder = new ChunkDecoder();
+  let decoder: TextDecoder | undefined;
   let number = 1;
   let line = '';
   let bytes = 0;
   let endedWithCr = false; // a CR at the end of a piece may be half of a CRLF
-  function* splitLines(decode: () => string): Generator<string> {
+  function* splitLines(piece: Uint8Array, isLast: boolean): Generator<string> {
     let text: string;
     try {
-      text = decode();
+      text = decoder?.decode(piece, { stream: !isLast }) ?? '';
     } catch {
       throw new Error(`line ${number} is not UTF-8: save the file as UTF-8`);
     }
@@ -153,11 +138,25 @@ export async function* readStreamLines(
       if (bytes > maxBytes) throw longLineError(number, maxBytes);
     }
   }
-  for await (const chunk of stream) {
-    for (const piece of splitAfterNewlines(chunk)) yield* splitLines(() => decoder.decode(piece));
+  for await (const chunk of withWholeMark(stream)) {
+    decoder ??= decoderFor(chunk);
+    for (const piece of splitAfterNewlines(chunk)) yield* splitLines(piece, /* isLast */ false);
   }
-  yield* splitLines(() => decoder.end());
+  yield* splitLines(new Uint8Array(), /* isLast */ true);
   if (line !== '') yield line;
+}
+
+/** Joins the first chunks of a stream until they have the two bytes that `decoderFor` needs. */
+async function* withWholeMark(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let head: Uint8Array = new Uint8Array();
+  for await (const chunk of stream) {
+    if (head.length >= 2) yield chunk;
+    else {
+      head = Buffer.concat([head, chunk]);
+      if (head.length >= 2) yield head;
+    }
+  }
+  if (head.length < 2) yield head;
 }
 
 /** Splits a chunk after each newline, so that the lines before an invalid one are still decoded. */

@@ -5,18 +5,15 @@
 
 import { isUtf8 } from 'node:buffer';
 import { closeSync, fstatSync, openSync, readSync, type Stats } from 'node:fs';
+import type { TextDecoder } from 'node:util';
 import { isNestedTooDeeply, TOO_DEEP } from '../../validation/json-data.ts';
 import { describeError, errorCodeOf, Failure } from '../cli/failure.ts';
-import { jsonPrefixError } from '../cli/lenient-json.ts';
-import { ChunkDecoder, hasByteOrderMark } from '../cli/text-file.ts';
+import { decoderFor } from '../cli/text-file.ts';
 
 const CHUNK_BYTES = 64 * 1_024;
 /** The maximum line length. Even the longest valid line holds only a few values of 32 KiB each. */
 const MAX_LINE_BYTES = 1_024 * 1_024;
 const NEWLINE = 10;
-const CARRIAGE_RETURN = 13;
-/** The first byte of a byte order mark in UTF-8. */
-const UTF8_MARK = 0xef;
 const ONE_OBJECT_PER_LINE = 'expected one whole object on each line';
 const NOT_UTF8 = 'is not UTF-8: save the file as UTF-8';
 /** The codes with which a read at an offset fails in a pipe, and an `open` fails for a socket. */
@@ -58,10 +55,8 @@ export class JsonLinesReader {
   readonly #format: JsonLinesFormat;
   #descriptor: number | null = null;
   #bytesRead = 0;
-  /** The decoder for a file in UTF-16, as some editors and shells write it. */
-  #decoder: ChunkDecoder | null = null;
-  /** Whether lines end with a lone CR, as on classic Mac OS. Each CR is then read as LF. */
-  #hasCrLineEnds = false;
+  /** Chosen by the first bytes of the file. */
+  #decoder: TextDecoder | null = null;
   /** The read buffer. Its first `#consumed` bytes have been consumed. */
   #bytes: Buffer = Buffer.alloc(0);
   #consumed = 0;
@@ -142,18 +137,15 @@ export class JsonLinesReader {
       return bytes.subarray(0, readSync(file, bytes, 0, CHUNK_BYTES, this.#bytesRead));
     });
     if (chunk.length === 0) return false;
-    const isFirst = this.#bytesRead === 0;
-    const isUtf16 = isFirst && hasByteOrderMark(chunk) && chunk[0] !== UTF8_MARK;
-    if (isUtf16) this.#decoder = new ChunkDecoder();
     this.#bytesRead += chunk.length;
-    const decoded = Buffer.from(this.#withFile(() => this.#decoder?.decode(chunk) ?? chunk));
-    if (isFirst)
-      this.#hasCrLineEnds = decoded.includes(CARRIAGE_RETURN) && !decoded.includes(NEWLINE);
-    if (this.#hasCrLineEnds) {
-      for (const [at, byte] of decoded.entries())
-        if (byte === CARRIAGE_RETURN) decoded[at] = NEWLINE;
-    }
-    this.#bytes = Buffer.concat([this.#bytes.subarray(this.#consumed), decoded]);
+    this.#decoder ??= decoderFor(chunk);
+    const decoder = this.#decoder;
+    // UTF-8 is decoded line by line, because a torn line may end within a character.
+    const utf8 =
+      decoder.encoding === 'utf-8'
+        ? chunk
+        : Buffer.from(this.#withFile(() => decoder.decode(chunk, { stream: true })));
+    this.#bytes = Buffer.concat([this.#bytes.subarray(this.#consumed), utf8]);
     this.#consumed = 0;
     return true;
   }
@@ -216,7 +208,19 @@ export class JsonLinesReader {
 /** Whether a JSON object may begin with this text. After a power cut, zero bytes may follow. */
 function looksTorn(text: string): boolean {
   const written = text.replace(/(?<!\0)\0+$/, '');
-  return written === '' || (written.startsWith('{') && jsonPrefixError(written) === null);
+  return written === '' || (written.startsWith('{') && isJsonPrefix(written));
+}
+
+/** Whether `JSON.parse` finds nothing wrong before the end of the text. */
+function isJsonPrefix(text: string): boolean {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch (error) {
+    const why = describeError(error);
+    const [, position] = /at position (\d+)/.exec(why) ?? [];
+    return why.includes('end of JSON input') || Number(position) >= text.length;
+  }
 }
 
 /** Parses JSON. Returns undefined if the text is invalid. */

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { printAdvice } from '../cli/advice.ts';
 import { describeError, UsageError } from '../cli/failure.ts';
 import { shellQuote } from '../cli/invocation.ts';
-import { decodeTextFile, hasByteOrderMark, readText } from '../cli/text-file.ts';
+import { decodeTextFile, markedEncoding, readText } from '../cli/text-file.ts';
 import { createSharedKey } from './envelope.ts';
 
 /** Maximum size of a key file. */
@@ -50,7 +50,7 @@ export function describeInvisibleCharacters(key: Uint8Array): string | null {
   }
   // Only printable ASCII and whitespace count as text.
   if (!/^[ -~\s]+$/.test(text)) return null;
-  if (hasByteOrderMark(key)) return 'a byte order mark';
+  if (markedEncoding(key) !== null) return 'a byte order mark';
   return text === text.trim() ? null : 'leading or trailing white space';
 }
 

@@ -3,10 +3,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { Command } from 'commander';
-import { parseJson } from '../../../src/io/cli/lenient-json.ts';
 import { parseArguments } from '../../../src/io/cli/program.ts';
 import { decodeTextFile, readStreamLines } from '../../../src/io/cli/text-file.ts';
-import { readClusterFile } from '../../../src/io/cluster-file.ts';
+import { parseClusterText, readClusterFile } from '../../../src/io/cluster-file.ts';
 import { parseHttpOptions } from '../../../src/io/http/options.ts';
 import { describeInvisibleCharacters, loadSharedKey } from '../../../src/io/udp/shared-key.ts';
 import { readHistory } from '../../../src/programs/check/read-history.ts';
@@ -100,42 +99,45 @@ test('readHistory accepts a JSON list with comments, and reports a truncated lin
   const { operations, remarks } = readHistory([file]);
   assert.equal(operations.length, 2);
   assert.match(remarks.join('\n'), /^[^\n]*:6 is not a whole line/);
-  writeFileSync(file, `[\r${line},\r${line}\r]`);
-  assert.equal(readHistory([file]).operations.length, 2, 'and its lines may end with a CR');
   writeFileSync(file, `${line}\nhello\n`);
   assert.throws(() => readHistory([file]), /history.json:2 is not JSON: /);
 });
 
-test('parseJson accepts comments and trailing commas, and its errors name the line', () => {
-  assert.deepEqual(
-    { ...(parseJson('{"A": 1, // one\n/* two */ "B": [2,],\n}') as object) },
-    {
-      A: 1,
-      B: [2],
-    },
-  );
-  const invalidCases: readonly (readonly [string, RegExp])[] = [
-    ['', /it is empty/],
-    ['{"A": 1\n\n"B": 2}', /^Error: line 1 is not JSON: a comma is missing/],
-    ['{\n"A":\n}', /^Error: line 2 is not JSON: a value is missing/],
-    ['{\n"A": 1\n\n\n', /^Error: line 2 is not JSON: the text ends too early/],
-    ['{\n"A": 1\n}\n}', /^Error: line 4 is not JSON: \S/],
-    ['{\n\n“A”: 1}', /^Error: line 3 is not JSON: \S/],
-    ['{"A": 1', /^Error: line 1 is not JSON: \S/],
-    ['{"A": "1\n"}', /^Error: line 1 is not JSON: a string has no closing "/],
-    ['```json\n{"A": 1}\n```', /^Error: line 1 is not JSON: [^\n]+$/],
-    ['{"A": "1",\n"B": {"A": "2:"},\n"A": "2"}', /^Error: line 3 has the duplicate key "A"$/],
-  ];
-  for (const [text, expected] of invalidCases) assert.throws(() => parseJson(text), expected, text);
+test('a cluster file may have comments, trailing commas and Unicode spaces', () => {
+  const text = '{"A": "a:1", // one\n/* two */\u00a0"B": "b:2",\n}';
+  assert.deepEqual([...parseClusterText(text).keys()], ['A', 'B']);
 });
 
-test('parseJson names the line in which a quote, colon or comma is missing', () => {
-  const text = '{\n\u00a0 "A": "a:1",\n\n  "B": "b:2",\n  "C": "c:3"\n}\n';
-  assert.deepEqual(Object.keys(parseJson(text) as object), ['A', 'B', 'C']);
+test('an invalid cluster file is refused with the line and the cause', () => {
+  const invalidCases: readonly (readonly [string, RegExp])[] = [
+    ['', /it is empty/],
+    ['// nothing', /^Error: line 1 is not JSON: value expected/],
+    ['{"A": "a:1"\n\n"B": "b:2"}', /^Error: line 3 is not JSON: comma expected/],
+    ['{\n"A":\n}', /^Error: line 3 is not JSON: value expected/],
+    ['{"A": "a:1"', /^Error: line 1 is not JSON: close brace expected/],
+    ['{\n"A": "a:1"\n}\n}', /^Error: line 4 is not JSON: end of file expected/],
+    ['{\n\n“A”: "a:1"}', /^Error: line 3 is not JSON: invalid symbol; .* straight double quotes$/],
+    ['{"A": "a:1\n"}', /^Error: line 1 is not JSON: unexpected end of string/],
+    ['```json\n{"A": "a:1"}\n```', /^Error: line 1 is not JSON: [^\n]+$/],
+    ['{"A": "a:1",\n"B": {"A": 2},\n"A": "a:2"}', /^Error: line 3 has the duplicate key "A"$/],
+    ['{"A": "a:1",\n"\\u0041": "a:2"}', /^Error: line 2 has the duplicate key "A"$/],
+    ['{"A": "a:1",\n"a": "a:2"}', /^Error: line 2: the cluster names server A twice$/],
+    ['{"A": "a:1",\n"__proto__": {}}', /^Error: line 2: invalid server name/],
+  ];
+  for (const [text, expected] of invalidCases) {
+    assert.throws(() => parseClusterText(text), expected, text);
+  }
+});
+
+test('a cluster file is refused if any quote, colon or comma is missing', () => {
+  const text = '{\n  "A": "a:1",\n\n  "B": "b:2",\n  "C": "c:3"\n}\n';
   for (const { index } of text.matchAll(/"|: |,/g)) {
-    const line = text.slice(0, index).split('\n').length;
     const broken = text.slice(0, index) + text.slice(index + 1);
-    assert.throws(() => parseJson(broken), new RegExp(`^Error: line ${line} is not JSON`), broken);
+    // A missing comma is noticed at the entry after it.
+    const noticedAt = text[index] === ',' ? text.indexOf('"', index) : index;
+    const line = text.slice(0, noticedAt).split('\n').length;
+    const expected = new RegExp(`^Error: line ${line} is not JSON`);
+    assert.throws(() => parseClusterText(broken), expected, broken);
   }
 });
 
