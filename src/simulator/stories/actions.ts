@@ -275,13 +275,13 @@ export class StoryActions {
 
   /** Records and prints the first violation of each invariant. */
   #recordViolation(violation: Violation): void {
-    const { invariant, event } = violation;
+    const { invariant } = violation;
     // A manual edit of the state is not a fault of the protocol.
     if (this.#isEdited && STATE_INVARIANTS.includes(invariant)) return;
     if (this.violations.some((candidate) => candidate.invariant === invariant)) return;
     this.violations.push(violation);
     const [text = '', ...stack] = formatViolationLine(violation).split(/\n+/);
-    this.#output.push({ text, stamp: null, violation, ...(event && { violatedAt: event }) });
+    this.#output.push({ text, stamp: null, violation });
     for (const frame of stack) this.#note(`    ${frame.trim()}`);
   }
 

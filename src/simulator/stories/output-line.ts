@@ -7,6 +7,7 @@ import { formatWithCommands } from '../../trace/checker/invariants/links.ts';
 import type { LineParts } from '../../trace/console.ts';
 import { formatValue } from '../../trace/event-text.ts';
 import type { Stamp, TraceEvent } from '../../trace/events.ts';
+import type { LineContent } from '../../trace/line-content.ts';
 import { printable } from '../../trace/printable.ts';
 
 /** A line of output. `stamp` identifies the server's turn, and is null for a note of the story. */
@@ -17,8 +18,6 @@ export interface Line {
   readonly parts?: LineParts;
   /** For a note that reports a violation. */
   readonly violation?: Violation;
-  /** For a note that reports a violation: the event at which it happened. */
-  readonly violatedAt?: TraceEvent;
   /** True for the note that a command has found no message or server to act on. */
   readonly hasNoTarget?: boolean;
   /** True if that missing target is a server. */
@@ -39,12 +38,13 @@ export function eventOf({ stamp, parts }: Line): TraceEvent | null {
   return parts === undefined ? null : (parts.outcome ?? (stamp as TraceEvent));
 }
 
-/** Formats a value as a terminal does, but does not cut it. */
-export function formatWholeValue(value: Link | string): string {
-  return formatValue(value, quote);
+/** Formats the words of a server's line, without its notes, and does not cut the value. */
+export function formatWholeWords({ words }: LineContent): string {
+  const { before = '', value, after = '' } = words;
+  return before + (value === undefined ? '' : formatValue(value, quote)) + after;
 }
 
-/** Like `formatWholeValue`, but lists the commands of a batch. */
+/** Formats a value without cutting it, and lists the commands of a batch. */
 export function formatForVerdict(value: Link | string): string {
   return formatWithCommands(value, quote);
 }
@@ -63,17 +63,16 @@ export function findHarmLine(
   events: readonly TraceEvent[],
 ): Line | undefined {
   if (at.violation === undefined) return at;
-  const earlier = new Set<unknown>(
-    events.slice(0, events.indexOf(at.violatedAt as TraceEvent) + 1),
-  );
+  const { event } = at.violation;
+  const earlier = new Set<unknown>(event && events.slice(0, events.indexOf(event) + 1));
   const isEarlier = (line: Line) =>
     line.parts !== undefined && earlier.has(line.stamp) && eventOf(line)?.event !== 'lost';
-  const announcement = lines.find((line) => !isEarlier(line) && announces(line, at.violatedAt));
+  const announcement = lines.find((line) => !isEarlier(line) && announces(line, event));
   return announcement ?? lines.findLast(isEarlier);
 }
 
 /** Whether `vote` is an acceptance, and the line says that its value is chosen. */
-function announces(line: Line, vote: TraceEvent | undefined): boolean {
+function announces(line: Line, vote: TraceEvent | null): boolean {
   const event = eventOf(line);
   if (vote?.event !== 'accept' || event?.event !== 'chosen') return false;
   return event.instanceNumber === vote.instanceNumber && event.value.id === vote.value.id;

@@ -9,8 +9,7 @@ import type { Violation } from '../../trace/checker/invariants/checker.ts';
 import { INVARIANT } from '../../trace/checker/invariants/numbers.ts';
 import { formatClaim, formatEvidence, formatViolationKind } from '../../trace/checker/violation.ts';
 import { shorten } from '../../trace/printable.ts';
-import { findConsequence } from './consequence.ts';
-import type { Consequence } from './consequence-types.ts';
+import { type Consequence, findConsequence } from './consequence.ts';
 import { findDifference, hasChanged, isQuoted, quoteEntry, toEntries } from './difference.ts';
 import { findHarmLine, formatForVerdict } from './output-line.ts';
 import type { Replay, ReplayedStep } from './replay.ts';
@@ -34,7 +33,7 @@ type LocatedViolation = Violation & { readonly stepIndex: number };
 
 /**
  * The consequence that a verdict states behind its `✗`, and the step that shows it. It is usually a
- * harm, but may be a later broken rule, or a result that only differs from the recording.
+ * harm, but may be a later broken rule, or a final state that only differs from the recording.
  */
 type Ending = Consequence & { readonly stepIndex: number };
 

@@ -10,7 +10,7 @@ import { INVARIANT } from './invariants/numbers.ts';
 import { formatFrame } from './stack-frame.ts';
 
 const MAX_REASON_COLUMNS = 400;
-export const REQUEST_ID = /[0-9a-f]{16}-\d+-\d+/;
+const REQUEST_ID = /[0-9a-f]{16}-\d+-\d+/;
 
 /** The reason for a violation, and its event. A violation that the explorer finds has no event. */
 type Reason = Pick<Violation, 'why'> & Partial<Pick<Violation, 'event'>>;

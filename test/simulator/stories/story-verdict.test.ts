@@ -3,13 +3,16 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import type { ClientAddress } from '../../../src/environment.ts';
 import { listFiles } from '../../../src/io/cli/list-files.ts';
 import { checkLesson } from '../../../src/learn/playground/lesson.ts';
+import type { Reply } from '../../../src/messages.ts';
 import { findBug } from '../../../src/simulator/bugs/all.ts';
 import { findConsequence } from '../../../src/simulator/stories/consequence.ts';
 import { findDifference } from '../../../src/simulator/stories/difference.ts';
 import { executeStory } from '../../../src/simulator/stories/story.ts';
 import { describeChanges, formatVerdict } from '../../../src/simulator/stories/verdict.ts';
+import { PlainReplica } from '../../../src/simulator/world/replicas.ts';
 import { formatLinks } from '../../../src/trace/checker/invariants/links.ts';
 import { formatEvidence } from '../../../src/trace/checker/violation.ts';
 import { run, temporaryDirectory } from '../../support/processes.ts';
@@ -70,20 +73,12 @@ test('formatVerdict gives each server its own value if the servers end different
   );
 });
 
-test('formatVerdict recognises the printed lines of a result and of an answer', () => {
-  const verdictOn = (commands: string, line: RegExp, recordedValue: string) => {
-    const { text } = executeStory(commands);
-    return formatVerdict(executeStory(text.replace(line, `$1${recordedValue}`))).at(-1);
-  };
-  const add = 'cluster A of stores\nstart A\nrequest A c1 add n 1\nwait 1';
-  assert.equal(
-    verdictOn(add, /( apply .*)"1"/, '"2"'),
-    '✗ A applies "add n 1" with the result "1", but the story records "2" for this instance.',
-  );
-  assert.equal(
-    verdictOn(add, /(→cl .*)"1"/, '"2"'),
-    '✗ A gives a client a different answer: "add n 1" gets "1" instead of "2".',
-  );
+test('formatVerdict shows a changed result or answer that the checker accepts as a difference', () => {
+  const { text } = executeStory('cluster A of stores\nstart A\nrequest A c1 add n 1\nwait 1');
+  for (const line of [/( apply .*)"1"/, /(→cl .*)"1"/]) {
+    const verdict = formatVerdict(executeStory(text.replace(line, '$1"2"'))).join('\n');
+    assert.match(verdict, /^recorded: .*"2"\n +now: .*"1"\n\n✗ The output differs/m);
+  }
 });
 
 test('a story still matches if it calls the last command of a store "the value"', () => {
@@ -94,10 +89,20 @@ test('a story still matches if it calls the last command of a store "the value"'
   assert.deepEqual(formatVerdict(executeStory(text.replace('the last command', 'the value'))), []);
 });
 
-test('findConsequence notes which command got which result instead of which', () => {
-  const { text } = executeStory('cluster A of stores\nstart A\nrequest A c1 add n 1\nwait 1');
-  const consequence = findConsequence(executeStory(text.replace(/( apply .*)"1"/, '$1"2"')));
-  assert.deepEqual(consequence?.servers, [{ uid: 'A', note: '"add n 1" got "1" instead of "2"' }]);
+test('findConsequence names the server and its wrong answer, with or without a recording', () => {
+  const story = 'cluster A\nstart A\nrequest A c1 x\nwait 1\nread A c2\nwait 1';
+  for (const text of [story, executeStory(story).text]) {
+    const result = executeStory(text, () => {
+      return class extends PlainReplica {
+        protected override reply(client: ClientAddress, reply: Reply): void {
+          super.reply(client, reply.type === 'value' ? { ...reply, value: null } : reply);
+        }
+      };
+    });
+    const { sentence = '', servers = [] } = findConsequence(result) ?? {};
+    assert.match(sentence, /^A gives a client a wrong answer: client c1 was told that "x" is/);
+    assert.match(servers.map(({ uid, note }) => `${uid} ${note}`).join(), /^A wrong answer: \w/);
+  }
 });
 
 test('formatVerdict does not call a refusal a wrong answer', () => {
@@ -220,7 +225,6 @@ test('formatVerdict shows a difference from an old recording in today’s words'
   const edited = text.replace(/(→cl answer +#\d+ +).*"blue"$/m, '$1it is "red"');
   const verdict = formatVerdict(executeStory(edited)).join('\n');
   assert.match(verdict, /^recorded: .* found "red"\n +now: .* found "blue"\n\n/m);
-  assert.match(verdict, /different answer: "get color" gets "blue" instead of "red"/);
 });
 
 test('checkLesson accepts a question whose proof has the words of version 1.4', () => {

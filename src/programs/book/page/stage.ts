@@ -5,7 +5,7 @@ import { drawStage } from '../../../learn/playground/page/stage-view.ts';
 import type { Scene, SceneServer } from '../../../learn/playground/scene.ts';
 import type { Density } from '../../../learn/playground/scene-layout.ts';
 import { colourDeclarations, STAGE_STYLE } from '../../../learn/playground/stage-style.ts';
-import type { HarmedServer } from '../../../simulator/stories/consequence-types.ts';
+import type { HarmedServer } from '../../../simulator/stories/consequence.ts';
 import type { Picture, RecordedScene } from '../stories/results.ts';
 import { h, selectAll } from './dom.ts';
 

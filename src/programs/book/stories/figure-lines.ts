@@ -7,7 +7,7 @@ import type { NarratedLine } from '../../../learn/textbook/narrator.ts';
 import type { TextbookResult } from '../../../learn/textbook/story.ts';
 import { countSlots, drawSnapshot, showsHarm } from '../../../learn/textbook/story-grid.ts';
 import { NO_VALUE } from '../../../simulator/stories/actions.ts';
-import { eventOf, formatWholeValue, type Line } from '../../../simulator/stories/output-line.ts';
+import { eventOf, formatWholeWords, type Line } from '../../../simulator/stories/output-line.ts';
 import type { LineParts } from '../../../trace/console.ts';
 import { formatId } from '../../../trace/text-providers.ts';
 import { topicOf } from './cause-rules.ts';
@@ -37,7 +37,7 @@ function figureTextOf(line: Line): string | undefined {
 
 function formatParts(uid: string, { direction, content }: LineParts): string {
   const { verb, proposalId, instanceNumber, words } = content;
-  const { before = '', value, after = '', notes = [] } = words;
+  const { notes = [] } = words;
   const id = proposalId === null ? '' : formatId(proposalId);
   const instance = instanceNumber === null ? '' : `#${instanceNumber}`;
   const subject = id === '' ? verb : `${verb.padEnd('accepted'.length)} ${id}`;
@@ -47,7 +47,7 @@ function formatParts(uid: string, { direction, content }: LineParts): string {
     subject.padEnd('accepted 2.A'.length),
     instance.padEnd('#1 '.length),
   ].join(' ');
-  const text = before + (value === undefined ? '' : formatWholeValue(value)) + after;
+  const text = formatWholeWords(content);
   const aligned = `${head} ${text}`.trimEnd();
   const row = aligned.length <= FIGURE_COLUMNS ? aligned : `${head} `.replaceAll(/ +/g, ' ') + text;
   const noteStart = head.length + 1;

@@ -4,7 +4,7 @@
  */
 import type { Scene, SceneMessage } from '../../../learn/playground/scene.ts';
 import type { Grid } from '../../../learn/textbook/grid.ts';
-import type { Consequence } from '../../../simulator/stories/consequence-types.ts';
+import type { Consequence } from '../../../simulator/stories/consequence.ts';
 
 /** A line of source code. */
 export interface CodeLocation {

@@ -89,9 +89,9 @@ class Camera {
       const start = starts[index] ?? -1;
       const next = starts.find((other, position) => position > index && other > start);
       if (start !== -1) snapshot = this.#snapshotAfter(this.#endOfLine(start, next));
-      else if (line.violatedAt === undefined) snapshot = this.#snapshots.at(-1);
+      else if (!line.violation?.event) snapshot = this.#snapshots.at(-1);
       else {
-        const eventCount = this.events.indexOf(line.violatedAt) + 1;
+        const eventCount = this.events.indexOf(line.violation.event) + 1;
         snapshot = this.#snapshotAfter(Math.max(eventCount, snapshot?.eventCount ?? 0));
       }
       return { line, snapshot };
