@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { listFiles } from '../../src/io/cli/list-files.ts';
 import { removeTree } from '../../src/io/cli/remove-tree.ts';
-import { freePort, freePorts } from '../../src/io/processes/free-port.ts';
+import { freePort, freePortsFor } from '../../src/io/processes/free-port.ts';
 import { startNode } from '../../src/library/exports/index.ts';
 import { Cluster, client, Program, run } from '../support/processes.ts';
 import { readSourceFile } from '../support/sources.ts';
@@ -43,9 +43,7 @@ function keepState(directory: string, name: string): void {
 }
 
 async function createCluster(uids: readonly string[], flags: readonly string[]): Promise<Cluster> {
-  const ports = await freePorts(uids.length);
-  const portOf = new Map(uids.map((uid, index) => [uid, ports[index] ?? 0]));
-  return new Cluster(createTemporaryDirectory(), portOf, flags);
+  return new Cluster(createTemporaryDirectory(), await freePortsFor(uids), flags);
 }
 
 async function ask(cluster: Cluster, ...args: readonly string[]): Promise<void> {

@@ -2,6 +2,7 @@
 import { createSocket } from 'node:dgram';
 import { createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Uid } from '../../composable-paxos.ts';
 
 export const LOOPBACK = '127.0.0.1';
 /**
@@ -62,6 +63,16 @@ const processBlocks = new PortBlocks();
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   while (ports.length < count) ports.push(await freePort());
+  return ports;
+}
+
+/** A port of the loopback address for each server. */
+export type Ports = ReadonlyMap<Uid, number>;
+
+/** Returns a different unused UDP port for each server. */
+export async function freePortsFor(uids: readonly Uid[]): Promise<Ports> {
+  const ports = new Map<Uid, number>();
+  for (const uid of uids) ports.set(uid, await freePort());
   return ports;
 }
 

@@ -1,15 +1,16 @@
 /** Starts and stops the benchmark's processes: clusters of several kinds, and a UDP echo. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
 import { Failure } from '../../io/cli/failure.ts';
 import { removeTree } from '../../io/cli/remove-tree.ts';
-import { freePort, freePorts, LOOPBACK } from '../../io/processes/free-port.ts';
+import { freePort, freePortsFor } from '../../io/processes/free-port.ts';
 import { nodeArguments } from '../../io/processes/node-arguments.ts';
 import { reapAfterExit } from '../../io/processes/reaper.ts';
+import { ClusterDirectory, writeClusterFile } from '../cluster/cluster-directory.ts';
 import { BenchClients } from './client.ts';
 import { planEtcdCluster } from './etcd.ts';
 import { HttpClients } from './http-clients.ts';
@@ -95,17 +96,14 @@ export class BenchProcesses {
     extraFlags: readonly string[] = [],
   ): Promise<readonly BenchServer[]> {
     const directory = mkdtempSync(join(this.#directory, `${kind}-`));
-    const clusterFile = join(directory, 'cluster.json');
-    const stateDirectory = join(directory, 'state');
-    const ports = await freePorts(UIDS.length);
-    const httpPorts = await freePorts(UIDS.length);
-    const addresses = UIDS.map((uid, index) => [uid, `${LOOPBACK}:${ports[index]}`]);
-    writeFileSync(clusterFile, JSON.stringify(Object.fromEntries(addresses)));
+    const { clusterFile, stateDirectory } = new ClusterDirectory(directory);
+    const ports = await freePortsFor(UIDS);
+    const httpPorts = await freePortsFor(UIDS);
+    writeClusterFile(clusterFile, ports);
 
     const ownScript = OWN_SCRIPTS[kind];
-    const servers = UIDS.map((uid, index) => {
-      const port = ports[index] ?? 0;
-      const httpPort = httpPorts[index] ?? 0;
+    const servers = [...ports].map(([uid, port]) => {
+      const httpPort = httpPorts.get(uid) ?? 0;
       const http = kind === 'store' ? ['--http', `${httpPort}`] : [];
       const flags = [...serverFlags(kind, clusterFile, stateDirectory), ...http, ...extraFlags];
       const args =

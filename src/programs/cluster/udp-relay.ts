@@ -10,7 +10,7 @@
  */
 import type { Socket } from 'node:dgram';
 import type { Uid } from '../../composable-paxos.ts';
-import { LOOPBACK } from '../../io/processes/free-port.ts';
+import { LOOPBACK, type Ports } from '../../io/processes/free-port.ts';
 import type { NetworkFaults } from '../../io/udp/udp-messenger.ts';
 import { openSocket } from '../../io/udp/udp-socket.ts';
 import type { Random } from '../../simulator/world/random.ts';
@@ -31,7 +31,7 @@ export class UdpRelay {
   faults: NetworkFaults = NO_NETWORK_FAULTS;
   /** How many datagrams did not get through. */
   lostCount = 0;
-  readonly #ports: ReadonlyMap<Uid, number>;
+  readonly #ports: Ports;
   readonly #random: Random;
   readonly #sockets = new Map<string, Socket>();
   /** The sockets dedicated to clients, by server pair and client port. */
@@ -41,13 +41,13 @@ export class UdpRelay {
   readonly #delayed = new Set<NodeJS.Timeout>();
   #isClosed = false;
 
-  private constructor(ports: ReadonlyMap<Uid, number>, random: Random) {
+  private constructor(ports: Ports, random: Random) {
     this.#ports = ports;
     this.#random = random;
   }
 
   /** Opens a relay between servers that listen on these loopback ports. */
-  static async open(ports: ReadonlyMap<Uid, number>, random: Random): Promise<UdpRelay> {
+  static async open(ports: Ports, random: Random): Promise<UdpRelay> {
     const relay = new UdpRelay(ports, random);
     for (const uid of ports.keys()) {
       for (const peer of ports.keys()) if (peer !== uid) await relay.#openSocket(uid, peer);
@@ -55,12 +55,13 @@ export class UdpRelay {
     return relay;
   }
 
-  /** Returns the cluster file content that routes all traffic of server `uid` through the relay. */
-  addressesSeenBy(uid: Uid): Readonly<Record<Uid, string>> {
-    const portOf = (peer: Uid) =>
-      peer === uid ? this.#ports.get(uid) : this.#socket(uid, peer).address().port;
-    const addresses = [...this.#ports.keys()].map((peer) => [peer, `${LOOPBACK}:${portOf(peer)}`]);
-    return Object.fromEntries(addresses);
+  /** Returns the ports that route all traffic of server `uid` through the relay. */
+  portsSeenBy(uid: Uid): Ports {
+    const ports = new Map(this.#ports);
+    for (const peer of this.#ports.keys()) {
+      if (peer !== uid) ports.set(peer, this.#socket(uid, peer).address().port);
+    }
+    return ports;
   }
 
   /** Blocks these directions. Cuts are counted: each must be undone by its own call of `heal`. */

@@ -5,7 +5,7 @@
 
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
@@ -13,50 +13,39 @@ import { Failure } from '../../io/cli/failure.ts';
 import { rewriteCommandsForNpx } from '../../io/cli/invocation.ts';
 import { removeTree } from '../../io/cli/remove-tree.ts';
 import type { Cluster } from '../../io/cluster.ts';
-import { readClusterFile } from '../../io/cluster-file.ts';
-import { readStateOnDisk } from '../../io/disk/state-on-disk.ts';
-import { freePorts, LOOPBACK } from '../../io/processes/free-port.ts';
+import { freePortsFor } from '../../io/processes/free-port.ts';
 import { spawnProgram } from '../../io/processes/server-process.ts';
-import type { ServerState } from '../../state.ts';
-import type { TraceEvent } from '../../trace/events.ts';
 import { COMMAND_FAILED_EXIT_CODE } from '../client/tasks.ts';
+import { ClusterDirectory, writeClusterFile } from '../cluster/cluster-directory.ts';
 import { colourEnvironment, demoOutput, printCommand } from './narration.ts';
-import { ConditionWaiter, TraceReader } from './trace-reader.ts';
+import { ConditionWaiter } from './trace-reader.ts';
 
 const TIMEOUT_MS = 120_000;
 const STOPPED_MESSAGE = 'the demo has already stopped';
 
 export class DemoCluster {
   readonly uids: readonly Uid[];
-  /** The directory of the servers' state files. */
-  readonly stateDirectory: string;
+  readonly directory: ClusterDirectory;
   readonly addresses: Cluster;
-  readonly #directory: string;
   readonly #waiter = new ConditionWaiter();
-  readonly #traces: ReadonlyMap<Uid, TraceReader>;
   readonly #servers = new Map<Uid, ChildProcess>();
   /** All child processes, each with a promise that resolves when its output has been read. */
   readonly #processes = new Map<ChildProcess, Promise<unknown>>();
   #isStopped = false;
 
-  private constructor(uids: readonly Uid[], directory: string) {
-    this.uids = uids;
-    this.stateDirectory = join(directory, 'state');
-    this.addresses = readClusterFile(join(directory, 'cluster.json'));
-    this.#directory = directory;
-    this.#traces = new Map(uids.map((uid) => [uid, new TraceReader(this.#traceFile(uid))]));
-    this.#waiter.watch(join(directory, 'traces'));
+  private constructor(directory: ClusterDirectory, addresses: Cluster) {
+    this.uids = [...addresses.keys()];
+    this.directory = directory;
+    this.addresses = addresses;
+    this.#waiter.watch(directory.path);
     process.once('exit', this.#destroyNow);
   }
 
   /** Sets up a new cluster: allocates its ports and directory, but starts no server. */
   static async create(uids: readonly Uid[]): Promise<DemoCluster> {
-    const ports = await freePorts(uids.length);
-    const directory = mkdtempSync(join(tmpdir(), 'paxos-demo-'));
-    const addresses = uids.map((uid, index) => [uid, `${LOOPBACK}:${ports[index]}`]);
-    writeFileSync(join(directory, 'cluster.json'), JSON.stringify(Object.fromEntries(addresses)));
-    mkdirSync(join(directory, 'traces'));
-    return new DemoCluster(uids, directory);
+    const ports = await freePortsFor(uids);
+    const directory = new ClusterDirectory(mkdtempSync(join(tmpdir(), 'paxos-demo-')));
+    return new DemoCluster(directory, writeClusterFile(directory.clusterFile, ports));
   }
 
   /** The servers that were started, and neither killed nor stopped since. */
@@ -66,21 +55,11 @@ export class DemoCluster {
 
   /** Starts a server and waits for its `start` event. Its output goes to the demo's terminal. */
   async start(uid: Uid, ...flags: readonly string[]): Promise<void> {
-    const files = ['--state-dir', this.stateDirectory, '--trace', this.#traceFile(uid)];
-    const eventCount = this.eventsOf(uid).length;
-    const server = this.#spawnProgram(
-      'server.ts',
-      uid,
-      ...this.#clusterFlags(),
-      ...files,
-      ...flags,
-    );
-    this.#servers.set(uid, server);
-    await this.waitFor(`${uid} to start`, () => {
-      return this.eventsOf(uid)
-        .slice(eventCount)
-        .some(({ event }) => event === 'start');
-    });
+    const { directory } = this;
+    const startCount = directory.countStarts(uid);
+    const args = [uid, ...this.#clusterFlags(), ...directory.flagsOf(uid), ...flags];
+    this.#servers.set(uid, this.#spawnProgram('server.ts', ...args));
+    await this.waitFor(`${uid} to start`, () => directory.countStarts(uid) > startCount);
   }
 
   /** Kills a server with SIGKILL and waits for its exit. */
@@ -112,19 +91,6 @@ export class DemoCluster {
     }
   }
 
-  /** Returns the content of a server's state file, or null if there is none yet. */
-  stateOf(uid: Uid): ServerState | null {
-    return readStateOnDisk(this.stateDirectory, uid);
-  }
-
-  /** Returns all events that a server has traced so far, across restarts. */
-  eventsOf(uid: Uid): readonly TraceEvent[] {
-    const trace = this.#traces.get(uid);
-    if (trace === undefined)
-      throw new Error(`the demo has no server ${uid}: expected one of ${this.uids.join(' ')}`);
-    return trace.read();
-  }
-
   /**
    * Waits until `condition` returns a result, and returns it. Throws after a timeout, with `hint`
    * in the message. Throws immediately if a server has exited unexpectedly.
@@ -151,13 +117,13 @@ export class DemoCluster {
     await Promise.all(this.#processes.values());
     this.#waiter.close();
     process.off('exit', this.#destroyNow);
-    removeTree(this.#directory);
+    removeTree(this.directory.path);
   }
 
   /** Cleans up if the demo exits without `destroy`, as it does when its output fails. */
   readonly #destroyNow = () => {
     for (const child of this.#processes.keys()) child.kill('SIGKILL');
-    removeTree(this.#directory);
+    removeTree(this.directory.path);
   };
 
   #spawnProgram(file: string, ...args: readonly string[]): ChildProcess {
@@ -194,10 +160,6 @@ export class DemoCluster {
   }
 
   #clusterFlags(): readonly string[] {
-    return ['--cluster', join(this.#directory, 'cluster.json')];
-  }
-
-  #traceFile(uid: Uid): string {
-    return join(this.#directory, 'traces', `${uid}.ndjson`);
+    return ['--cluster', this.directory.clusterFile];
   }
 }

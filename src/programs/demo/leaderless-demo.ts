@@ -46,7 +46,7 @@ export class LeaderlessDemo {
     await printHeading('B starts again, executes the commands that it missed, and serves a read');
     await this.#cluster.start('B', '--leaderless');
     await this.#cluster.waitFor('B to catch up', () =>
-      hasExecuted(this.#cluster.eventsOf('B'), FINAL_VISITS),
+      hasExecuted(this.#cluster.directory.eventsOf('B'), FINAL_VISITS),
     );
     await this.#cluster.runClient('B', '--read', 'get visits');
     await Promise.all(uids.map((uid) => this.#cluster.stop(uid)));
@@ -75,7 +75,7 @@ async function measureWithMaster(uids: readonly Uid[]): Promise<RoundTrips> {
   try {
     await Promise.all(uids.map((uid) => cluster.start(uid, ...MASTER_FLAGS)));
     await cluster.waitFor('a master', () => {
-      return uids.find((uid) => cluster.stateOf(uid)?.lease?.holder === uid);
+      return uids.find((uid) => cluster.directory.stateOf(uid)?.lease?.holder === uid);
     });
     return await writeThroughEach(cluster, uids, (uid) => `set from-${uid} hello`);
   } finally {
@@ -90,9 +90,13 @@ async function writeThroughEach(
   commandFor: (uid: Uid) => string,
 ): Promise<RoundTrips> {
   // Only the events that are traced from now on belong to these writes.
-  const eventCounts = new Map(cluster.uids.map((uid) => [uid, cluster.eventsOf(uid).length]));
+  const eventCounts = new Map(
+    cluster.uids.map((uid) => [uid, cluster.directory.eventsOf(uid).length]),
+  );
   await Promise.all(uids.map((uid) => cluster.runClient(uid, commandFor(uid))));
-  const events = cluster.uids.map((uid) => cluster.eventsOf(uid).slice(eventCounts.get(uid)));
+  const events = cluster.uids.map((uid) =>
+    cluster.directory.eventsOf(uid).slice(eventCounts.get(uid)),
+  );
   return new Map(uids.map((uid) => [uid, countRoundTrips(uid, cluster.uids, events)]));
 }
 

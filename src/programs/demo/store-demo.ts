@@ -97,9 +97,9 @@ export class StoreDemo {
    * Restarts a server, waits until it is at instance `targetInstance`, and prints how it caught up.
    */
   async #restart(uid: Uid, targetInstance: number): Promise<void> {
-    const eventCount = this.#cluster.eventsOf(uid).length;
+    const eventCount = this.#cluster.directory.eventsOf(uid).length;
     await this.#start(uid);
-    const newEvents = () => this.#cluster.eventsOf(uid).slice(eventCount);
+    const newEvents = () => this.#cluster.directory.eventsOf(uid).slice(eventCount);
     const caughtUp = await this.#cluster.waitFor(`${uid} to catch up`, () => {
       return newEvents().find((event, index, events) => {
         if (event.event !== 'advance' || event.instanceNumber < targetInstance) return false;
@@ -151,7 +151,7 @@ export class StoreDemo {
   /** The last step: checks that the servers' state files agree. */
   async #compareStateFiles(): Promise<void> {
     await printHeading('The state files of the three servers are compared');
-    const compare = () => compareLogFiles([this.#cluster.stateDirectory]);
+    const compare = () => compareLogFiles([this.#cluster.directory.stateDirectory]);
     let comparison = compare();
     const deadlineMs = performance.now() + TIMEOUT_MS;
     while (!comparison.isLevel && performance.now() < deadlineMs) {

@@ -34,7 +34,7 @@ test('a chaos run takes the members from the newest state file, not a stale one'
     const roster = Object.fromEntries(voters.map((voter) => [voter, member]));
     const membership = { since: instanceNumber - 1, used: [], by: '', members: roster };
     const state = { ...stateAfterDiskLoss(uid, ['A', 'B', 'C']), instanceNumber, membership };
-    writeFileSync(join(cluster.directory, 'state', `${uid}.json`), JSON.stringify(state));
+    writeFileSync(join(cluster.directory.stateDirectory, `${uid}.json`), JSON.stringify(state));
   };
   const remainingUids = () => cluster.servers.map(({ uid }) => uid);
 
@@ -120,9 +120,9 @@ suite('UdpRelay', () => {
     ]);
     const relay = await UdpRelay.open(ports, new Random('a test'));
     t.after(() => relay.close());
-    const relayPortToB = parsePort(relay.addressesSeenBy('A')['B']);
-    const relayPortToA = parsePort(relay.addressesSeenBy('B')['A']);
-    assert.equal(parsePort(relay.addressesSeenBy('A')['A']), ports.get('A'));
+    const relayPortToB = relay.portsSeenBy('A').get('B') ?? 0;
+    const relayPortToA = relay.portsSeenBy('B').get('A') ?? 0;
+    assert.equal(relay.portsSeenBy('A').get('A'), ports.get('A'));
 
     a.send('one', relayPortToB, LOOPBACK);
     assert.deepEqual(await nextDatagram(b), ['one', relayPortToA]);
@@ -169,8 +169,4 @@ async function nextDatagram(socket: Socket, nth = 1): Promise<[string, number]> 
     };
     socket.on('message', onMessage);
   });
-}
-
-function parsePort(address: string | undefined): number {
-  return Number(address?.split(':')[1]);
 }
