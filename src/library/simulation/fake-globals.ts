@@ -1,4 +1,4 @@
-/** Replaces JavaScript's clocks and `Math.random` for the duration of one synchronous call. */
+/** Replaces JavaScript's clocks and `Math.random`, so that a check controls a user's code. */
 
 /** The values that the replaced functions return. */
 export interface Fakes {
@@ -7,8 +7,18 @@ export interface Fakes {
   random(name: string): number;
 }
 
-/** Calls `action` with `Date`, `performance.now` and `Math.random` replaced, then restores them. */
+/** Calls the synchronous `action` with the globals replaced, then restores them. */
 export function withFakeGlobals<T>(fakes: Fakes, action: () => T): T {
+  const restore = installFakeGlobals(fakes);
+  try {
+    return action();
+  } finally {
+    restore();
+  }
+}
+
+/** Replaces `Date`, `performance.now` and `Math.random`. Returns a function that restores them. */
+export function installFakeGlobals(fakes: Fakes): () => void {
   const FakeDate = new Proxy(Date, {
     apply: (RealDate) => new RealDate(fakes.now('Date()')).toString(),
     construct: (RealDate, args, target) =>
@@ -20,11 +30,9 @@ export function withFakeGlobals<T>(fakes: Fakes, action: () => T): T {
     replace(performance, 'now', () => fakes.now('performance.now()')),
     replace(Math, 'random', () => fakes.random('Math.random()')),
   ];
-  try {
-    return action();
-  } finally {
+  return () => {
     for (const restore of restorers) restore();
-  }
+  };
 }
 
 /** Replaces a property. Returns the function that restores it. */

@@ -4,6 +4,7 @@
  */
 import { Console } from 'node:console';
 import { Writable } from 'node:stream';
+import { installFakeGlobals } from '../../library/simulation/fake-globals.ts';
 
 /** Fake inputs, which reveal whether a result of the user's code depends on randomness or time. */
 export interface FakeInputs {
@@ -34,30 +35,22 @@ export class UserGlobals {
 
   /** Replaces the globals of this thread. Returns a function that restores them. */
   install(): () => void {
-    const real = { console, Date, random: Math.random, now: performance.now };
-    const now = () => real.Date.now() + this.#clockOffsetMs();
+    const real = { console, now: Date.now, random: Math.random };
     globalThis.console = this.#createConsole();
-    globalThis.Date = new Proxy(real.Date, {
-      get: (target, name) => (name === 'now' ? now : Reflect.get(target, name)),
-      construct: (target, args, newTarget) =>
-        Reflect.construct(target, args.length === 0 ? [now()] : args, newTarget),
+    const restoreInputs = installFakeGlobals({
+      now: () => {
+        this.currentCapture.nondeterministicSource = 'the clock';
+        return real.now() + (this.fakeInputs?.clockOffsetMs ?? 0);
+      },
+      random: () => {
+        this.currentCapture.nondeterministicSource = 'Math.random()';
+        return this.fakeInputs?.random ?? real.random();
+      },
     });
-    performance.now = () => real.now.call(performance) + this.#clockOffsetMs();
-    Math.random = () => {
-      this.currentCapture.nondeterministicSource = 'Math.random()';
-      return this.fakeInputs?.random ?? real.random();
-    };
     return () => {
       globalThis.console = real.console;
-      globalThis.Date = real.Date;
-      performance.now = real.now;
-      Math.random = real.random;
+      restoreInputs();
     };
-  }
-
-  #clockOffsetMs(): number {
-    this.currentCapture.nondeterministicSource = 'the clock';
-    return this.fakeInputs?.clockOffsetMs ?? 0;
   }
 
   #createConsole(): Console {
