@@ -1,6 +1,6 @@
-/** HTTP server setup for programs that serve a page. Binds to loopback unless `--host` is given. */
+/** The HTTP server of programs that serve a page. Binds to loopback unless `--host` is given. */
 import { once } from 'node:events';
-import type { Server } from 'node:http';
+import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import { type AddressInfo, isIP } from 'node:net';
 import type { Command } from 'commander';
 import { describeError, Failure, UsageError } from '../cli/failure.ts';
@@ -36,6 +36,15 @@ export interface ListenOptions {
   readonly isDefaultPort?: boolean;
 }
 
+export interface Page {
+  /** What an error calls the page, such as "the book". */
+  readonly name: string;
+  /** Answers a GET or HEAD request. */
+  readonly handle: RequestListener;
+  /** Whether this path and query may be requested under any host name. By default, none may. */
+  readonly isPublic?: (url: string) => boolean;
+}
+
 /**
  * Adds the options `--port` and `--host`. Give a `defaultPort` if the page uses `localStorage`: a
  * browser keeps separate storage for each port, so a page on a random port would start empty every
@@ -60,23 +69,42 @@ export function parseListenOptions(command: Command): ListenOptions {
   );
 }
 
-/** Starts listening and returns the page's URL. Throws a `Failure` if the port cannot be bound. */
-export async function startHttpServer(
-  pageName: string,
-  http: Server,
-  { port, host = LOOPBACK, isDefaultPort = false }: ListenOptions,
-): Promise<string> {
+/**
+ * Starts a server for a page, and returns it with the page's URL. The server refuses a request with
+ * an unknown host name, or with a method other than GET and HEAD. Throws a `Failure` if the port
+ * cannot be bound.
+ */
+export async function servePage(
+  { name, handle, isPublic }: Page,
+  options: ListenOptions,
+): Promise<{ http: Server; url: string }> {
+  const { port, host = LOOPBACK, isDefaultPort = false } = options;
+  const http = createServer((request, response) => {
+    const { method, url = '/', headers } = request;
+    response.setHeader('cache-control', 'no-store').setHeader('x-content-type-options', 'nosniff');
+    if (!isPublic?.(url) && !isOwnHost(headers.host ?? '', options)) {
+      return sendText(response, 403, UNKNOWN_HOST_MESSAGE);
+    }
+    if (method === 'GET' || method === 'HEAD') return handle(request, response);
+    response.setHeader('allow', 'GET, HEAD');
+    sendText(response, 405, 'method not allowed: use GET or HEAD');
+  });
   new ConnectionLimit(http, CONNECTION_LIMIT); // attaches itself to the server
   try {
     if (isDefaultPort && port !== 0) await listenWithFallback(http, port, host);
     else await listen(http, port, host);
   } catch (error) {
     const where = host === LOOPBACK ? `port ${port}` : `port ${port} of ${host}`;
-    throw new Failure(`${pageName} cannot be served at ${where}: ${describeError(error)}`);
+    throw new Failure(`${name} cannot be served at ${where}: ${describeError(error)}`);
   }
   const address = http.address() as AddressInfo;
   const urlHost = isWildcardAddress({ host, port }) ? LOOPBACK : host;
-  return `http://${formatAddress({ host: urlHost, port: address.port })}/`;
+  return { http, url: `http://${formatAddress({ host: urlHost, port: address.port })}/` };
+}
+
+/** Ends a response with a line of plain text. */
+export function sendText(response: ServerResponse, status: number, text: string): void {
+  response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' }).end(`${text}\n`);
 }
 
 async function listen(http: Server, port: number, host: string): Promise<void> {

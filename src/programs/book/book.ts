@@ -5,11 +5,7 @@
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
 import { addOpenOption, openBrowser } from '../../io/browser/open-browser.ts';
-import {
-  addListenOptions,
-  parseListenOptions,
-  startHttpServer,
-} from '../../io/browser/page-server.ts';
+import { addListenOptions, parseListenOptions, servePage } from '../../io/browser/page-server.ts';
 import { printAdvice } from '../../io/cli/advice.ts';
 import { UsageError } from '../../io/cli/failure.ts';
 import { printProse } from '../../io/cli/print-prose.ts';
@@ -67,11 +63,9 @@ await runProgram(async (args) => {
 
 async function serve(command: Command): Promise<void> {
   const listenOptions = parseListenOptions(command);
-  const { createBookServer } = await import('./serve.ts');
-  const server = createBookServer(PROJECT, listenOptions, (problem) => {
-    printAdvice(`warning: ${problem}`);
-  });
-  const url = await startHttpServer('the book', server, listenOptions);
+  const { createBookHandler } = await import('./serve.ts');
+  const handle = createBookHandler(PROJECT, (problem) => printAdvice(`warning: ${problem}`));
+  const { url } = await servePage({ name: 'the book', handle }, listenOptions);
   // There is nothing to save, so this does not wait for a build or a story that is running.
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(0));
   console.log(`the book is at ${url} (Ctrl-C ends it)`);

@@ -2,14 +2,15 @@
  * `npm run play`: serves the playground (a web page that simulates a Paxos cluster), or writes it
  * to a file.
  */
-import { createServer, type Server } from 'node:http';
+import type { RequestListener } from 'node:http';
 import { Command } from 'commander';
 import { addOpenOption, openBrowser } from '../../io/browser/open-browser.ts';
 import {
   addListenOptions,
   type ListenOptions,
   parseListenOptions,
-  startHttpServer,
+  sendText,
+  servePage,
 } from '../../io/browser/page-server.ts';
 import { printAdvice } from '../../io/cli/advice.ts';
 import { describeError, UsageError } from '../../io/cli/failure.ts';
@@ -80,22 +81,17 @@ function writePage(output: string, page: string, hasStory: boolean): void {
   printProse(`the playground is in ${output}: ${size}${replacedNote}`);
 }
 
-/** Creates the book's server, to pass requests to it. The playground starts faster without it. */
-async function loadBookServer(listenOptions: ListenOptions): Promise<Server> {
+/** Loads the book, to pass requests to it. The playground starts faster without it. */
+async function loadBook(): Promise<RequestListener> {
   try {
-    const { createBookServer } = await import('../book/serve.ts');
-    return createBookServer(PROJECT, listenOptions, (problem) => {
-      printAdvice(`warning: ${problem}`);
-    });
+    const { createBookHandler } = await import('../book/serve.ts');
+    return createBookHandler(PROJECT, (problem) => printAdvice(`warning: ${problem}`));
   } catch (error) {
     printAdvice(`warning: the book cannot be loaded: ${describeError(error)}`);
     // Node remembers a failed import, so a reload would not help.
-    return createServer((_request, response) => {
-      response.writeHead(500, { 'content-type': 'text/plain; charset=utf-8' });
-      response.end(
-        'the book cannot be loaded: the terminal says why. Correct that, and restart npm run play',
-      );
-    });
+    const message =
+      'the book cannot be loaded: the terminal says why. Correct that, and restart npm run play';
+    return (_request, response) => sendText(response, 500, message);
   }
 }
 
@@ -105,8 +101,8 @@ async function serveUntilInterrupted(
   hasBook: boolean,
   listenOptions: ListenOptions,
 ): Promise<string> {
-  let bookServer: Promise<Server> | null = null;
-  const server = createServer(async (request, response) => {
+  let book: Promise<RequestListener> | null = null;
+  const handle: RequestListener = async (request, response) => {
     const { url = '' } = request;
     // Chat apps and mail filters may encode a URL's # as %23. Redirect to the real fragment.
     const [, fragment] = ENCODED_FRAGMENT.exec(url) ?? [];
@@ -115,25 +111,24 @@ async function serveUntilInterrupted(
       const root = '../'.repeat(fragment.replace(/\?.*/, '').split('/').length - 1);
       return response.writeHead(302, { location: `./${root}#${fragment}` }).end();
     }
-    const isPage = PAGE_PATHS.includes(url.replace(/\?.*/, ''));
-    if (!isPage && hasBook) {
-      bookServer ??= loadBookServer(listenOptions);
-      return (await bookServer).emit('request', request, response);
+    if (isPage(url)) {
+      return response.writeHead(200, { 'content-type': 'text/html; charset=utf-8' }).end(page);
     }
-    const isRead = request.method === 'GET' || request.method === 'HEAD';
-    const headers = { 'content-type': 'text/html; charset=utf-8', 'cache-control': 'no-store' };
-    if (!isPage)
-      return response.writeHead(404, headers).end('not found: the playground is at the path /');
-    if (isRead) return response.writeHead(200, headers).end(page);
-    return response
-      .writeHead(405, { ...headers, allow: 'GET, HEAD' })
-      .end('only GET and HEAD are allowed');
-  });
-  const url = await startHttpServer('the playground', server, listenOptions);
+    if (!hasBook) return sendText(response, 404, 'not found: the playground is at the path /');
+    book ??= loadBook();
+    return (await book)(request, response);
+  };
+  // The playground works behind any proxy. The book does not, because it serves the source files.
+  const isPublic = (url: string) => isPage(url) || ENCODED_FRAGMENT.test(url);
+  const { http, url } = await servePage(
+    { name: 'the playground', handle, isPublic },
+    listenOptions,
+  );
   console.log(`the playground is at ${url} (Ctrl-C ends it)`);
-  process.once('SIGINT', () => {
-    server.close();
-    server.closeAllConnections();
-  });
+  process.once('SIGINT', () => http.close().closeAllConnections());
   return url;
+}
+
+function isPage(url: string): boolean {
+  return PAGE_PATHS.includes(url.replace(/\?.*/, ''));
 }

@@ -2,9 +2,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { type IncomingMessage, request } from 'node:http';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { suite, type TestContext, test } from 'node:test';
 import { Command } from 'commander';
 import {
@@ -16,8 +15,9 @@ import {
 import {
   addListenOptions,
   isOwnHost,
+  type Page,
   parseListenOptions,
-  startHttpServer,
+  servePage,
   UNKNOWN_HOST_MESSAGE,
 } from '../../../src/io/browser/page-server.ts';
 import { freePorts } from '../../../src/io/processes/free-port.ts';
@@ -26,13 +26,17 @@ import { temporaryDirectory } from '../../support/processes.ts';
 /** Starts a server like a program with this default port and these arguments. */
 async function serve(t: TestContext, defaultPort: number, ...args: string[]) {
   const command = addListenOptions(new Command(), defaultPort).parse(args, { from: 'user' });
-  const server = createServer();
+  const page: Page = {
+    name: 'the page',
+    handle: (_request, response) => response.end(),
+    isPublic: (url) => url === '/public',
+  };
+  const { http: server, url } = await servePage(page, parseListenOptions(command));
   t.after(() => server.close().closeAllConnections());
-  const url = await startHttpServer('the page', server, parseListenOptions(command));
   return { server, url, port: Number(new URL(url).port) };
 }
 
-suite('startHttpServer', () => {
+suite('servePage', () => {
   test('uses the default port, or the next port if the default is busy', async (t: TestContext) => {
     const [port = 0] = await freePorts(2);
     assert.equal((await serve(t, port)).port, port);
@@ -48,6 +52,22 @@ suite('startHttpServer', () => {
   test('fails if the port given with --port is taken', async (t: TestContext) => {
     const { port } = await serve(t, 0);
     await assert.rejects(serve(t, port, '--port', String(port)), /cannot be served at port/);
+  });
+
+  test('refuses an unknown host name except on a public path, and any write', async (t) => {
+    const { url } = await serve(t, 0);
+    for (const [method, path, host, status] of [
+      ['GET', '/', 'localhost', 200],
+      ['HEAD', '/', 'localhost', 200],
+      ['POST', '/', 'localhost', 405],
+      ['GET', '/', 'other.test', 403],
+      ['GET', '/public', 'other.test', 200],
+      ['POST', '/public', 'other.test', 405],
+    ] as const) {
+      const sent = request(url, { method, path, headers: { host } }).end();
+      const [response] = await once(sent, 'response');
+      assert.equal(response.resume().statusCode, status, `${method} ${host}${path}`);
+    }
   });
 });
 
@@ -81,7 +101,7 @@ suite('openBrowser', () => {
   test('gives the URL to the first browser that exists', { skip }, async (t: TestContext) => {
     const { server, url } = await serve(t, 0);
     const fakeBrowser = join(temporaryDirectory(t), 'browser');
-    const report = `fetch('${url}', { method: 'POST', body: process.argv.slice(2).join('\\n') });`;
+    const report = `fetch('${url}', { headers: { args: JSON.stringify(process.argv.slice(2)) } });`;
     writeFileSync(fakeBrowser, `#!/usr/bin/env node\n${report}\n`, { mode: 0o755 });
     const browsers = `${fakeBrowser}-missing:${fakeBrowser}`;
     const desktop = { ...LINUX, env: { PATH: process.env['PATH'], BROWSER: browsers } };
@@ -93,12 +113,8 @@ suite('openBrowser', () => {
     };
     openBrowser(URL_WITH_SHELL_SYNTAX, commandWith('--no-open'), unusedDesktop);
     openBrowser(URL_WITH_SHELL_SYNTAX, commandWith(), desktop);
-    const [request, response] = (await once(server, 'request')) as [
-      IncomingMessage,
-      ServerResponse,
-    ];
-    assert.equal(await text(request), URL_WITH_SHELL_SYNTAX);
-    response.end();
+    const [{ headers }] = (await once(server, 'request')) as [IncomingMessage];
+    assert.equal(headers['args'], JSON.stringify([URL_WITH_SHELL_SYNTAX]));
   });
 
   test('ignores a browser that cannot be started', (t: TestContext) => {

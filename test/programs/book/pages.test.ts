@@ -10,7 +10,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { startHttpServer } from '../../../src/io/browser/page-server.ts';
+import { servePage } from '../../../src/io/browser/page-server.ts';
 import { applyBreak } from '../../../src/programs/book/break-it.ts';
 import { diffLines } from '../../../src/programs/book/line-diff.ts';
 import { LiveSite } from '../../../src/programs/book/live-site.ts';
@@ -19,7 +19,7 @@ import { SearchIndex } from '../../../src/programs/book/page/search.ts';
 import { ProjectFiles } from '../../../src/programs/book/project-files.ts';
 import { locateQuotation } from '../../../src/programs/book/quotation.ts';
 import { readNavigation } from '../../../src/programs/book/render/navigation.ts';
-import { createBookServer } from '../../../src/programs/book/serve.ts';
+import { createBookHandler } from '../../../src/programs/book/serve.ts';
 import { Site } from '../../../src/programs/book/site.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
@@ -200,9 +200,9 @@ test("LiveSite serves only the project's pages and sources, as escaped text", as
 
 test('the book server decodes URL paths, and answers 404 to invalid escapes', async (t) => {
   const root = createProject(t, { 'test/stories/my größe.txt': '' });
-  const server = createBookServer(root, { port: 0 }, assert.fail);
-  const url = await startHttpServer('the book', server, { port: 0 });
-  t.after(() => server.close().closeAllConnections());
+  const handle = createBookHandler(root, assert.fail);
+  const { http, url } = await servePage({ name: 'the book', handle }, { port: 0 });
+  t.after(() => http.close().closeAllConnections());
   assert.equal((await fetch(`${url}data/story/%zz`)).status, 404);
   assert.equal((await fetch(`${url}data/source/test/stories/my größe.txt.js`)).status, 200);
 });
