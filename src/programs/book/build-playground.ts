@@ -31,12 +31,13 @@ export async function buildPlayground(
   // The page contains a small boot script, which decompresses and starts the program.
   const boot = await bundle('playground/page/boot.ts', { PACKED_PROGRAM: JSON.stringify(program) });
   const stories = { lessons: readStories(LESSONS), stories: readStories(STORIES), storyToOpen };
-  return renderPlaygroundHtml(
-    boot,
-    await compressText(JSON.stringify(stories)),
-    previewImageUrl,
-    bookUrl,
-  );
+  const parts = {
+    style: await bundle('playground/style/playground.css'),
+    body: readFileSync(join(PROJECT, 'src/learn/app/body.html'), 'utf8'),
+    program: boot,
+    stories: await compressText(JSON.stringify(stories)),
+  };
+  return renderPlaygroundHtml(parts, previewImageUrl, bookUrl);
 }
 
 async function bundle(file: string, define: Record<string, string> = {}): Promise<string> {

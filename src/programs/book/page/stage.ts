@@ -1,10 +1,11 @@
 /// <reference lib="dom" />
 /** The playground's stage, inside a page of the book. A shadow root keeps their styles apart. */
+
+import { colourDeclarations } from '../../../learn/playground/colours.ts';
 import { MessageAnimator } from '../../../learn/playground/page/message-animator.ts';
 import { drawStage } from '../../../learn/playground/page/stage-view.ts';
 import type { Scene, SceneServer } from '../../../learn/playground/scene.ts';
 import type { Density } from '../../../learn/playground/scene-layout.ts';
-import { colourDeclarations, STAGE_STYLE } from '../../../learn/playground/stage-style.ts';
 import type { HarmedServer } from '../../../simulator/stories/consequence.ts';
 import type { Picture, RecordedScene } from '../stories/results.ts';
 import { h, selectAll } from './dom.ts';
@@ -12,31 +13,10 @@ import { h, selectAll } from './dom.ts';
 /** More servers need smaller cards. */
 const MAX_SERVERS_WITH_LARGE_CARDS = 3;
 
-// A wider picture would get the playground's largest cards, which need twice the height.
+/** The bundle of `style/shadow-stage.css`, which `assets.ts` inserts. */
+declare const STAGE_STYLE: string;
 const STYLE = new CSSStyleSheet();
-STYLE.replaceSync(`
-:host { isolation: isolate; overflow: hidden; background: var(--panel); color: var(--ink); }
-* { box-sizing: border-box; }
-${STAGE_STYLE}
-.picture { position: relative; max-width: 32rem; height: 100%; margin: auto; font-size: 0.8125rem;
-  line-height: 1.4; }
-.chosen-strip { z-index: 1; inset-inline: -50%; }
-.connections { overflow: visible; }
-.crowded .headline b { white-space: normal; line-height: 1; padding-bottom: 1px; }
-.instance .client-value { font-weight: normal; }
-.current { outline: 2px solid var(--hue); }
-.collision .value { max-width: 10em; transform: rotate(4deg); }
-.collision svg + .value { transform: rotate(-4deg); }
-.crowded .small .instance { display: flex; gap: 0.25rem; }
-.crowded .small .instance:not(:last-child) { display: none; }
-.server.harmed { outline: 5px double var(--trouble); background: var(--bad-wash); }
-.harmed:has(.notes) { min-height: min-content; }
-.harmed .notes { position: relative; flex: none; margin: auto -0.375rem -0.1875rem;
-  padding: 0.125rem 0.375rem; border-radius: 0.375rem; background: var(--trouble);
-  color: var(--background); font-size: 0.75rem; font-weight: bold; white-space: normal; }
-/* The smallest cards have no notes. */
-.harmed:not(:has(.notes))::after { content: '✗'; position: absolute; right: 0.3rem; bottom: 0;
-  color: var(--trouble); font-size: 1.25rem; font-weight: bold; }`);
+STYLE.replaceSync(STAGE_STYLE);
 
 const COLOURS = new CSSStyleSheet();
 COLOURS.replaceSync(`
