@@ -15,11 +15,12 @@ export function bundleStyleSheet(): Promise<string> {
 }
 
 /** Bundles the pages' script as a classic script: browsers refuse modules from `file://`. */
-export function bundleScript(): Promise<string> {
-  return bundle('page/main.ts');
+export async function bundleScript(): Promise<string> {
+  const stageStyle = await bundle('style/shadow-stage.css');
+  return bundle('page/main.ts', { STAGE_STYLE: JSON.stringify(stageStyle) });
 }
 
-async function bundle(entryPoint: string): Promise<string> {
+async function bundle(entryPoint: string, define: Record<string, string> = {}): Promise<string> {
   const { outputFiles } = await build({
     entryPoints: [join(import.meta.dirname, entryPoint)],
     bundle: true,
@@ -27,6 +28,7 @@ async function bundle(entryPoint: string): Promise<string> {
     minify: true,
     format: 'iife',
     target: TARGETS,
+    define,
     logLevel: 'silent',
   });
   return outputFiles[0]?.text ?? '';
