@@ -20,9 +20,9 @@ import { parseHttpOptions } from '../../io/http/options.ts';
 import { kindToOptions, kindWith } from '../../store/modes.ts';
 import { UID } from '../../validation/shapes.ts';
 import type { CommandLine } from './flags.ts';
-import { adviceToExportKeys, adviceToReplaceMember } from './full-advice.ts';
 import { validateKind } from './mode-flags.ts';
 import { parseAddressFlag, parsePlainOptions } from './plain-options.ts';
+import { SECTION } from './recovery-advice.ts';
 
 /** The options of a server with extensions. Null means that a flag was not given. */
 export type ExtendedOptions = ReturnType<typeof toExtendedOptions>;
@@ -50,8 +50,15 @@ const REQUIRED_FLAGS: readonly (readonly [flag: string, required: string, messag
 
 const NO_REJOIN_MESSAGE =
   '--rejoin cannot be used with --members or --join, because a server that has lost its state ' +
-  'does not know the current members. Replace the server with client.ts A --replace instead; ' +
-  `see ${RECOVERY_GUIDE}`;
+  `does not know the current members. Let it join under a new name: see ${SECTION.replaceMember}`;
+
+const ADVICE_TO_REPLACE_MEMBER =
+  'If the state is lost, remove this server from the cluster, and let it join under a new name: ' +
+  `see ${SECTION.replaceMember}.`;
+
+const ADVICE_TO_EXPORT_KEYS =
+  'If the state is lost, a quorum of the others can go on without this server, but cannot ' +
+  `replace it. To move the keys to a new cluster, see ${SECTION.exportKeys}.`;
 
 function checkCombinations(flags: OptionValues): void {
   const isSet = (name: string) => flags[name] !== undefined;
@@ -70,7 +77,7 @@ function checkCombinations(flags: OptionValues): void {
 
 /** Converts all flags to options. Throws a `UsageError` if they are invalid. */
 export function toExtendedOptions(commandLine: CommandLine) {
-  const { uid, flags, typedFlags } = commandLine;
+  const { uid, flags } = commandLine;
   const kind = validateKind(kindWith(({ flag }) => flags[flag] === true));
   checkCombinations(flags);
   const parseFlag = <Value>(name: string, parse: (text: string) => Value): Value | null =>
@@ -86,7 +93,7 @@ export function toExtendedOptions(commandLine: CommandLine) {
     if (!hasMembers) addressOf(cluster, server); // throws if the server is not listed
   }
   const isKeyValueStore = kind.store === true || kind.leaderless === true;
-  const memberRemedy = hasMembers ? adviceToReplaceMember.bind(null, typedFlags) : null;
+  const memberAdvice = hasMembers ? ADVICE_TO_REPLACE_MEMBER : null;
   const plainOptions = parsePlainOptions(commandLine, cluster);
   return {
     ...plainOptions,
@@ -101,7 +108,7 @@ export function toExtendedOptions(commandLine: CommandLine) {
     join: [...(joinTarget?.keys() ?? [])][0] ?? null,
     isPassive: flags['passive'] === true,
     http: parseHttpOptions(flags, isKeyValueStore, plainOptions.protection),
-    lostStateRemedy: kind.leaderless === true ? adviceToExportKeys : memberRemedy,
+    lostStateAdvice: kind.leaderless === true ? ADVICE_TO_EXPORT_KEYS : memberAdvice,
   };
 }
 

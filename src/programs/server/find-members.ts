@@ -9,13 +9,13 @@ import type { ReplicatedValue } from '../../replicated-value.ts';
 import type { ServerState } from '../../state.ts';
 import { isRecord } from '../../validation/shapes.ts';
 import type { ExtendedOptions } from './extension-options.ts';
+import { join } from './join.ts';
 import {
   describeIgnoredJoin,
   explainEmptyFounder,
   explainLoneCopy,
   explainMissingAddress,
-} from './full-advice.ts';
-import { join } from './join.ts';
+} from './member-errors.ts';
 import { explainUnusableState } from './startup-errors.ts';
 
 export interface FoundMembers extends ClusterMembers {

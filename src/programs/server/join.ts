@@ -14,7 +14,7 @@ import { clusterName } from '../../messages.ts';
 import type { MembersReply } from '../../store/messages/messages.ts';
 import { STORE_REASON } from '../../store/messages/reasons.ts';
 import type { ExtendedOptions } from './extension-options.ts';
-import { describeMissingState } from './full-advice.ts';
+import { describeMissingState } from './member-errors.ts';
 
 const MEMBERS_TIMEOUT_MS = 5_000;
 const JOIN_TIMEOUT_MS = 35_000;

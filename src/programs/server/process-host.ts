@@ -111,7 +111,7 @@ export class ProcessHost implements Host {
     const where = formatAddress(listen ?? addressOf(cluster, uid));
     this.#writeAdvice(`server ${uid} listens on ${where} and keeps ${resolve(file.path)}`);
     if (this.#http !== null) this.#lines.write(`server ${uid} answers HTTP at ${this.#http.url}`);
-    this.#writeAdvice(...adviceForDefaultCluster(this.#lockedOptions));
+    this.#writeAdvice(...adviceForDefaultCluster(this.#options));
     const warning = durabilityWarning();
     if (warning !== null) this.#writeAdvice(warning);
   }
@@ -127,7 +127,7 @@ export class ProcessHost implements Host {
   onWaiting(doubt: Doubt, peers: readonly Uid[]): void {
     this.#isWaiting = true;
     // Wait for the end of the turn, so that this follows the replica's first line.
-    queueMicrotask(() => this.#writeAdvice(describeWait(doubt, peers, this.#lockedOptions)));
+    queueMicrotask(() => this.#writeAdvice(describeWait(doubt, peers, this.#options)));
   }
 
   onVouched(): void {
@@ -222,14 +222,10 @@ export class ProcessHost implements Host {
     for (const text of paragraphs) this.#lines.write(wrapAdvice(text, columns).join('\n'));
   }
 
-  get #lockedOptions(): AdviceOptions {
-    return { ...this.#options, stateDirectory: this.#directory };
-  }
-
   /** The options with the state directory as it was typed, unless that path has a link. */
   get #adviceOptions(): AdviceOptions {
     const stateDirectory = normalize(this.#options.stateDirectory);
     const isDirect = resolve(stateDirectory) === this.#directory;
-    return { ...this.#lockedOptions, ...(isDirect ? { stateDirectory } : { isBehindLink: true }) };
+    return { ...this.#options, stateDirectory: isDirect ? stateDirectory : this.#directory };
   }
 }

@@ -1,7 +1,8 @@
 /**
  * Error messages and advice for a server that cannot start from its state, or must stop. Discarding
  * a state discards its promises, which can lose a chosen value. So the advice names harmless causes
- * first: a missing flag, the file of another server, another version.
+ * first: a missing flag, the file of another server, another version. It gives the next step, and
+ * leaves procedures to the manual.
  *
  * A state is *intact* if its checksum is valid.
  *
@@ -11,18 +12,18 @@
 import * as fs from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
-import {
-  describeError,
-  Failure,
-  FailureWithAdvice,
-  SPLIT_BRAIN_GUIDE,
-} from '../../io/cli/failure.ts';
+import { describeError, Failure, FailureWithAdvice } from '../../io/cli/failure.ts';
 import { DEFAULT_ORIGIN, formatAddress, isLoopback, originOf } from '../../io/cluster.ts';
 import { describeRepair, describeResolvedConflict } from '../../io/disk/changed-files.ts';
-import { describeMissingFlag, isReplaced, statePathsOf } from '../../io/disk/extension-files.ts';
+import {
+  describeMissingFlag,
+  isReplaced,
+  isStub,
+  statePathsOf,
+} from '../../io/disk/extension-files.ts';
 import { readJsonState } from '../../io/disk/json-state-file.ts';
 import { FilesTakenError } from '../../io/disk/own-files.ts';
-import type { StateFile } from '../../io/disk/state-directory.ts';
+import { readRegularFile, type StateFile } from '../../io/disk/state-directory.ts';
 import type { ServerWarning } from '../../io/host/warnings.ts';
 import { WrongStorageError } from '../../layers/lost-disk/storage-ids.ts';
 import type { Doubt } from '../../layers/lost-disk/vouching.ts';
@@ -33,26 +34,16 @@ import { NEWER_VERSION_MESSAGE, UpgradeNeededError } from '../../validation/form
 import { isRecord, UID } from '../../validation/shapes.ts';
 import type { PlainOptions } from './plain-options.ts';
 import {
+  ADVICE_TO_START_OVER,
   type AdviceOptions,
-  adviceForLostQuorum,
-  adviceToReplaceLostState,
-  adviceToRestoreId,
-  adviceToSetAside,
-  adviceToStartAgain,
-  adviceToStartOver,
-  adviceToUseNewDirectory,
-  hasJsonState,
+  adviceForLostState,
+  SECTION,
 } from './recovery-advice.ts';
 
 const MAX_QUOTED_NAME_LENGTH = 20;
 
-/** Gives no command for a new cluster: the user would copy it, although the data can be kept. */
-function adviceToRunAsBefore(settings: 'flags' | 'flags and layers'): string[] {
-  return [
-    `To keep the data, start the server with the ${settings} that it had before.`,
-    'Only if you want an empty cluster, stop all servers, and give each a new --state-dir.',
-  ];
-}
+const ADVICE_FOR_NEW_CLUSTER =
+  'Only if you want an empty cluster, stop all servers, and give each a new --state-dir.';
 
 /** Explains why the server cannot start from its state file, and what to do. */
 export function explainUnusableState(
@@ -62,23 +53,26 @@ export function explainUnusableState(
 ): Failure {
   if (error instanceof Failure) return error;
   const path = existingPath(file, options);
-  const failure = (why: string, ...advice: string[][]) =>
-    new FailureWithAdvice(`its state file ${path} cannot be used: ${why}`, advice.flat());
+  const failure = (why: string, ...advice: string[]) =>
+    new FailureWithAdvice(`its state file ${path} cannot be used: ${why}`, advice);
   const why = describeError(error);
   if (why.includes(NEWER_VERSION_MESSAGE)) return failure(why);
 
   const state = readIntactState(file, options);
   if (typeof state?.['uid'] === 'string' && state['uid'] !== options.uid)
-    return failure(describeWrongOwner(state, options));
+    return failure(describeWrongOwner(state['uid']));
   const missingFlag = state === null ? null : describeMissingFlag(state, options);
-  if (missingFlag !== null) return failure(missingFlag, adviceToRunAsBefore('flags'));
+  const runAsBefore = (settings: string) =>
+    `To keep the data, start the server with the ${settings} that it had before.`;
+  if (missingFlag !== null)
+    return failure(missingFlag, runAsBefore('flags'), ADVICE_FOR_NEW_CLUSTER);
   if (error instanceof OtherClusterError) {
     const origin = originOf(options.cluster);
     const fix = `To keep the data, list exactly the servers ${error.members} in ${origin} again.`;
-    return failure(why, [fix], adviceToUseNewDirectory(options), adviceToStartOver(options));
+    return failure(why, fix, ADVICE_FOR_NEW_CLUSTER);
   }
   if (error instanceof FatalStateError)
-    return failure(why, adviceToRunAsBefore('flags and layers'));
+    return failure(why, runAsBefore('flags and layers'), ADVICE_FOR_NEW_CLUSTER);
   if (file.isIntact) {
     const writer = `either an edit of the code has saved it, or ${NEWER_VERSION_MESSAGE}`;
     return failure(`${why}; its checksum is valid, so ${writer}`);
@@ -92,12 +86,7 @@ export function explainUnusableState(
     why === STATE_IS_MISSING
       ? 'To keep the data, move the file back, but never an older copy of it.'
       : 'To keep the data, undo any edit that you have made to the file.';
-  return failure(
-    why,
-    [keepDataAdvice],
-    adviceToReplaceLostState(options),
-    adviceToStartOver(options),
-  );
+  return failure(why, keepDataAdvice, adviceForLostState(options), ADVICE_TO_START_OVER);
 }
 
 /** Explains why the server cannot start from its file of storage ids, and what to do. */
@@ -110,9 +99,8 @@ export function explainUnusableStorageIds(
   const why = `its file of storage ids ${path} cannot be used: ${describeError(error)}`;
   if (why.includes(NEWER_VERSION_MESSAGE)) return new Failure(why);
   return new FailureWithAdvice(why, [
-    'To keep the data, undo any edit that you have made to the file, or start without it. ' +
-      `The state of ${options.uid} is not affected, and its peers know its id:`,
-    ...adviceToSetAside(path),
+    'To keep the data, undo any edit that you have made to the file, or set it aside. ' +
+      `The state of ${options.uid} is not affected, and its peers know its id.`,
   ]);
 }
 
@@ -121,24 +109,19 @@ export function explainUnusableStorageIds(
  * unrelated to the saved state.
  */
 export function adviceAfterStop(error: unknown, options: AdviceOptions): string[] {
-  const hasStateFile = hasState(options.stateDirectory, options.uid);
   if (error instanceof WrongStorageError) return adviceForRefusal(error, options);
   if (error instanceof UpgradeNeededError) return [];
   if (error instanceof FatalStateError) {
     return [
       'To keep the data, stop the others, and move no files: this state may be the right one. ' +
-        `See "A server's state differs from the others" in ${SPLIT_BRAIN_GUIDE}.`,
-      ...adviceToStartOver(options),
+        `See ${SECTION.stateDiffers}.`,
+      ADVICE_TO_START_OVER,
     ];
   }
   if (!(error instanceof FilesTakenError) && fs.existsSync(options.stateDirectory)) return [];
-  if (hasStateFile) return adviceToStartAgain(options);
   return [
-    'To keep the data, move the files back, or give their new place with --state-dir. ' +
-      'Never use an older copy of them.',
-    'If they are gone, the servers that still have theirs must form a quorum. While they run, ' +
-      'start this one, and follow its advice.',
-    ...adviceToStartOver(options),
+    `To keep the data, start ${options.uid} again with its latest files: move them back, or give ` +
+      `their new place with --state-dir. Never use an older copy. See ${SECTION.missingFile}.`,
   ];
 }
 
@@ -163,7 +146,12 @@ export function adviceForWarning(warning: ServerWarning, options: AdviceOptions)
         'Either way, give all servers and clients the same key with --key-file.',
       ];
     case 'storage ids differ':
-      return adviceForDisagreement(warning.peer, warning.uid, options);
+      return [
+        `${options.uid} and ${warning.peer} ignore each other: ` +
+          `${warning.uid} has voted with two different states.`,
+        `To keep the data of one of them, see ${SECTION.splitBrain}.`,
+        ADVICE_TO_START_OVER,
+      ];
     case 'still waiting':
       return adviceWhileWaiting(warning.doubt, warning.peers, options);
     case 'rejoins':
@@ -186,7 +174,13 @@ export function adviceForWarning(warning: ServerWarning, options: AdviceOptions)
     case 'repaired':
       return [`warning: ${printable(describeRepair(warning.path))}`];
     case 'rejoin stuck':
-      return adviceForStuckRejoin(options);
+      return [
+        'To keep the data, start every server that still has its state from that state: look ' +
+          'for it in the directory that the server used before.',
+        'This server then rejoins by itself. If too few servers have their state, ' +
+          `see ${SECTION.lostQuorum}.`,
+        ADVICE_TO_START_OVER,
+      ];
     case 'rejoin waiting':
       return adviceWhileRejoining(options);
   }
@@ -205,7 +199,7 @@ export function adviceForDefaultCluster({ uid, cluster, protection }: AdviceOpti
 }
 
 /** Returns the advice for a message from a server with other flags or another server list. */
-export function adviceForOtherCluster(source: string, { uid, cluster }: AdviceOptions): string[] {
+function adviceForOtherCluster(source: string, { uid, cluster }: AdviceOptions): string[] {
   const sender = UID.test(source) ? `Server ${source}` : `The server at ${source}`;
   return [
     `${sender} was started with other flags or another server list, so ${uid} ignores it.`,
@@ -215,7 +209,7 @@ export function adviceForOtherCluster(source: string, { uid, cluster }: AdviceOp
 }
 
 /** Returns the advice for a server that lost its state, once it knows when it may vote again. */
-export function adviceWhileRejoining(options: AdviceOptions): string[] {
+function adviceWhileRejoining(options: AdviceOptions): string[] {
   const { uid, isMaster, hasHeartbeats } = options;
   if (isMaster) {
     const delay = hasHeartbeats ? 'a second' : 'ten seconds';
@@ -224,29 +218,6 @@ export function adviceWhileRejoining(options: AdviceOptions): string[] {
   return [
     `${uid} votes again after two more values are chosen. Keep the other servers running, and ` +
       'if the cluster is idle, send two values to one of them, or use --read twice.',
-  ];
-}
-
-/**
- * Returns the advice for a server that has lost its state and cannot regain its vote, because too
- * few other servers can still vote.
- */
-export function adviceForStuckRejoin(options: AdviceOptions): string[] {
-  return [
-    'To keep the data, start every server that still has its state from that state: ' +
-      'look for it in the directory that the server used before.',
-    'This server then rejoins by itself. Read on only if too few servers have their state.',
-    ...adviceForLostQuorum(),
-    ...adviceToStartOver(options),
-  ];
-}
-
-/** Returns the advice for two servers that have recorded different storage ids for server `uid`. */
-export function adviceForDisagreement(peer: Uid, uid: Uid, options: AdviceOptions): string[] {
-  return [
-    `${options.uid} and ${peer} ignore each other: ${uid} has voted with two different states.`,
-    `To keep the data of one of them, see "Resolve a split brain" in ${SPLIT_BRAIN_GUIDE}.`,
-    ...adviceToStartOver(options),
   ];
 }
 
@@ -273,22 +244,22 @@ function readIntactState(
   return isRecord(state) && (file.isIntact || !('checksum' in state)) ? state : null;
 }
 
-function describeWrongOwner(
-  state: Record<string, unknown>,
-  { stateDirectory }: AdviceOptions,
-): string {
-  const owner = String(state['uid']).slice(0, MAX_QUOTED_NAME_LENGTH);
-  const isMisnamed = UID.test(owner) && !hasState(stateDirectory, owner);
-  const advice = isMisnamed
-    ? `rename the file so that it is named after ${owner}, then start that server`
-    : 'start that server';
-  return `it belongs to server ${JSON.stringify(owner)}: ${advice}, or choose another --state-dir`;
+function describeWrongOwner(uid: string): string {
+  const owner = JSON.stringify(uid.slice(0, MAX_QUOTED_NAME_LENGTH));
+  return (
+    `it belongs to server ${owner}: choose another --state-dir or, if that server has no state ` +
+    'file, rename the file after it and start that server'
+  );
 }
 
-/** Tests whether the server has a state file, even one that cannot be read. */
-function hasState(directory: string, uid: Uid): boolean {
-  const path = join(directory, `${uid}.json`);
-  return isReplaced(directory, uid) || (fs.existsSync(path) && hasJsonState(path));
+/** Tests whether a JSON state file exists and is not a stub. */
+function hasJsonState(path: string): boolean {
+  try {
+    const bytes = readRegularFile(path, fs);
+    return bytes !== null && !isStub(JSON.parse(String(bytes)));
+  } catch {
+    return true; // it exists, but is damaged
+  }
 }
 
 /** Whether the state's path holds something other than a regular file, such as a symbolic link. */
@@ -327,26 +298,22 @@ function adviceForRefusal(error: WrongStorageError, options: AdviceOptions): str
   const findState =
     `To keep the data, start ${uid} with its latest state: from the same working directory as ` +
     `before, or with a --state-dir that has all its files (${uid}.*).`;
+  const restoreId =
+    `To keep the data, put the original ${uid}.ids back. If it is gone, write it again with the ` +
+    `id ${recordedId}: see ${SECTION.missingId}.`;
   const missedReset =
     `If you have reset the cluster but missed ${peer}, or if no write was ever confirmed, ` +
     'start over with all servers.';
+  const section = problem === 'old copy' ? SECTION.oldCopy : SECTION.splitBrain;
+  // If such a server rejoined, others would catch up through it, and lose their own history.
+  const splitBrain =
+    `If ${uid} has voted with this state, there may be a split brain. The steps below would then ` +
+    `lose confirmed writes. First see ${section}.`;
   return [
-    ...(mayHaveVoted ? [warnOfSplitBrain(error, options)] : []),
-    ...(problem === 'missing id' ? adviceToRestoreId(recordedId, options) : [findState]),
-    ...adviceToReplaceLostState(options, peer),
+    ...(mayHaveVoted ? [splitBrain] : []),
+    problem === 'missing id' ? restoreId : findState,
+    adviceForLostState(options),
     ...(problem === 'empty' ? [missedReset] : []),
-    ...adviceToStartOver(options),
+    ADVICE_TO_START_OVER,
   ];
-}
-
-/** If such a server rejoined, others would catch up through it, and lose their own history. */
-function warnOfSplitBrain({ problem }: WrongStorageError, { uid }: AdviceOptions): string {
-  const section =
-    problem === 'old copy'
-      ? '"A server has run from an old copy of its state"'
-      : '"Resolve a split brain"';
-  return (
-    `If ${uid} has voted with this state, there may be a split brain. The steps below would ` +
-    `then lose confirmed writes. First see ${section} in ${SPLIT_BRAIN_GUIDE}.`
-  );
 }

@@ -65,7 +65,7 @@ test('after its folder is renamed, a server advises only a restart', NEEDS_UNLIN
   renameSync(folder, renamed);
   await cluster.propose('A', 'lost');
   const { stderr } = await server.end();
-  assert.match(stderr, /start the server again:\n {4}node /);
+  assert.match(stderr, /start A again with its latest files: .* Never use an older copy/);
   assert.doesNotMatch(stderr, /\brm /);
   await start(renamed);
   assert.match((await client(cluster, 'A', '--read')).stdout, /kept/);

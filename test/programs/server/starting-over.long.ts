@@ -1,61 +1,26 @@
-/** The commands that a refused server prints lead to a working cluster when typed as they are. */
+/** The advice of a refused server, and the manual's section for it, lead to a working cluster. */
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, renameSync, unlinkSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { renameSync, unlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import { removeTree } from '../../../src/io/cli/remove-tree.ts';
+import { readBookFile } from '../../support/book.ts';
 import {
   type Cluster,
   client,
   prepareCluster,
   run,
   startCluster,
-  startProgram,
+  temporaryDirectory,
 } from '../../support/processes.ts';
 
-/** Returns the commands that follow the line of advice which matches `heading`. */
-function commandsAfter(text: string, heading: RegExp): string[][] {
-  const lines = text.split('\n');
-  const below = lines.slice(lines.findIndex((line) => heading.test(line)) + 1);
-  const commands = below.slice(
-    0,
-    below.findIndex((line) => !line.startsWith('    ')),
-  );
-  assert.notEqual(commands.length, 0, text);
-  return commands.map(wordsOf);
-}
-
-/** Splits a command at the spaces outside quotes, and removes the quotes. */
-function wordsOf(command: string): string[] {
-  const words = command.matchAll(/(['"])(.*?)\1|\S+/g);
-  return Array.from(words, ([word, , quoted]) => quoted ?? word);
-}
-
-/** Runs these commands in order. Returns the server that they have started. */
-async function runCommands(t: TestContext, commands: readonly string[][]) {
-  const started = [];
-  for (const [name, ...words] of commands) {
-    const [file = '', ...args] = words.slice(2); // after `--import tsx`
-    if (name === 'mkdir') {
-      mkdirSync(words[0] ?? '');
-    } else if (name === 'mv') {
-      const target = words.pop() ?? '';
-      const isDirectory = existsSync(target);
-      for (const path of words)
-        renameSync(path, isDirectory ? join(target, basename(path)) : target);
-    } else if (name === 'echo') {
-      writeFileSync(words[2] ?? '', words[0] ?? '', { flag: 'wx' }); // no advice may overwrite
-    } else if (file === 'client.ts') {
-      const exit = await run(file, ...args);
-      assert.equal(exit.code, 0, exit.stderr);
-    } else {
-      const server = startProgram(t, file, args);
-      await server.waitForOutput(/ start /);
-      started.push(server);
-    }
-  }
-  return started[0] ?? assert.fail('the advice starts no server');
+/** Follows "Reset a cluster", and checks that the new cluster begins with instance 1. */
+async function startOver(t: TestContext, cluster: Cluster): Promise<void> {
+  await cluster.kill();
+  renameSync(cluster.stateDirectory, join(temporaryDirectory(t), 'old'));
+  await cluster.start();
+  assert.match(await set(cluster, 'A', 'new'), /instance 1,/);
 }
 
 async function set(cluster: Cluster, uid: Uid, value: string): Promise<string> {
@@ -82,14 +47,14 @@ function removeState(cluster: Cluster, uid: Uid, ...extensions: string[]): void 
     unlinkSync(join(cluster.stateDirectory, `${uid}.${extension}`));
 }
 
-test('a server that lost its files prints shell commands that make it rejoin', async (t) => {
+test('a server that lost its files advises --rejoin, and votes again with it', async (t) => {
   const cluster = await startClusterWithData(t);
   await cluster.server('B').kill();
   removeState(cluster, 'B', 'json', 'mark');
-  const b = await runCommands(
-    t,
-    commandsAfter(await startAndExpectRefusal(cluster, 'B'), /^If the state is lost/),
-  );
+  assert.match(await startAndExpectRefusal(cluster, 'B'), /set aside any files B\.\*, .* --rejoin/);
+  removeState(cluster, 'B', 'ids', 'stamp');
+  await cluster.server('B').start('--rejoin');
+  const b = cluster.server('B').program;
   await b.waitForOutput(/I will vote from/);
   assert.match((await client(cluster, 'B', '--status')).stdout, /rejoining, and votes from/);
   for (const value of ['one', 'two']) await set(cluster, 'A', value);
@@ -98,14 +63,17 @@ test('a server that lost its files prints shell commands that make it rejoin', a
   assert.match(await set(cluster, 'B', 'three'), /instance 6/);
 });
 
-test('a server that has only its state file prints shell commands that keep it', async (t) => {
+test('a server that has only its state file prints the id that the manual needs to keep it', async (t) => {
   const cluster = await startClusterWithData(t);
   await cluster.server('B').kill();
   removeState(cluster, 'B', 'ids', 'mark');
   const refusal = await startAndExpectRefusal(cluster, 'B');
   assert.match(refusal, /storage id was missing.*\nTo keep the data/);
-  const b = await runCommands(t, commandsAfter(refusal, /^To keep the data/));
-  await b.waitForOutput(/the wait is over/);
+  const [, id = ''] = /with the id (\S+): see "A storage id is missing"/.exec(refusal) ?? [];
+  const [record = ''] = /^\{"id":"ID".*/m.exec(readBookFile('src/docs/troubleshooting.adoc')) ?? [];
+  writeFileSync(join(cluster.stateDirectory, 'B.ids'), record.replace('ID', id));
+  await cluster.server('B').start();
+  await cluster.server('B').program.waitForOutput(/the wait is over/);
   await cluster.server('C').kill();
   assert.match(await set(cluster, 'B', 'kept'), /instance 4/);
 });
@@ -115,23 +83,15 @@ test('after a reset that has missed a server, the advice starts over with all', 
   await Promise.all(['A', 'B'].map((uid) => cluster.server(uid).kill()));
   for (const uid of ['A', 'B']) removeState(cluster, uid, 'json', 'mark', 'ids', 'stamp');
   const refusal = await startAndExpectRefusal(cluster, 'A');
-  assert.match(refusal, /If you have reset the cluster but missed C/);
-  await cluster.kill();
-  await runCommands(t, commandsAfter(refusal, /^To start over/));
-  for (const uid of ['B', 'C']) await cluster.server(uid).start();
-  assert.match(await set(cluster, 'A', 'new'), /instance 1,/);
+  assert.match(refusal, /If you have reset the cluster but missed C.*\nTo start over/);
+  await startOver(t, cluster);
 });
 
-test('a member that lost its state prints shell commands that replace it', async (t) => {
+test('a member that lost its state is told to join under a new name', async (t) => {
   const cluster = await startClusterWithData(t, '--members');
   await cluster.server('B').kill();
   removeState(cluster, 'B', 'json');
-  await runCommands(
-    t,
-    commandsAfter(await startAndExpectRefusal(cluster, 'B'), /^If the state is lost/),
-  );
-  await cluster.server('C').kill();
-  await set(cluster, 'A', 'with-B2');
+  assert.match(await startAndExpectRefusal(cluster, 'B'), /see "Replace a member's disk"/);
 });
 
 test('if all servers wait to rejoin, they report it and explain how to start over', async (t) => {
@@ -140,12 +100,11 @@ test('if all servers wait to rejoin, they report it and explain how to start ove
   for (const uid of cluster.uids) removeState(cluster, uid, 'json');
   await cluster.start('--rejoin');
   const { program } = cluster.server('A');
-  await program.waitForOutput(/To start over.*\n(?:.*\n)*.* server\.ts .*\n/);
+  await program.waitForOutput(
+    /To keep the data.*\n.*lost quorum.*\nTo start over.*"Reset a cluster"/,
+  );
   assert.match((await client(cluster, 'A', '--status')).stdout, /cannot rejoin/);
-  await cluster.kill();
-  await runCommands(t, commandsAfter(program.stdout, /^To start over/));
-  for (const uid of ['B', 'C']) await cluster.server(uid).start();
-  assert.match(await set(cluster, 'A', 'again'), /instance 1,/);
+  await startOver(t, cluster);
 });
 
 test('a server advises a restart if a peer was started with different flags', async (t) => {
@@ -157,11 +116,12 @@ test('a server advises a restart if a peer was started with different flags', as
     .program.waitForOutput(/Server A was started with other flags.*\nRestart all/);
 });
 
-test('a server prints how to start over if its state directory is deleted', async (t) => {
+test('a server names the manual’s section if its state directory is deleted', async (t) => {
   const cluster = await startCluster(t, { uids: ['A'] });
   removeTree(cluster.stateDirectory);
   await cluster.propose('A', 'hello');
   const { stderr } = await cluster.server('A').program.end();
-  await runCommands(t, commandsAfter(stderr, /^To start over/));
+  assert.match(stderr, /^To keep the data.*"A missing file"/m);
+  await cluster.server('A').start();
   await set(cluster, 'A', 'again');
 });

@@ -1,14 +1,13 @@
 /** A server that cannot start names harmless causes before it suggests giving up its state. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { suite, type TestContext, test } from 'node:test';
+import { suite, test } from 'node:test';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import { leaderlessReplicaFor } from '../../../src/epaxos/replicas.ts';
 import { wrapAdvice } from '../../../src/io/cli/advice.ts';
 import { adviceOf } from '../../../src/io/cli/failure.ts';
-import { shellQuote } from '../../../src/io/cli/invocation.ts';
 import { JournalFile } from '../../../src/io/disk/journal-file.ts';
 import { JsonStateFile } from '../../../src/io/disk/json-state-file.ts';
 import { FilesTakenError } from '../../../src/io/disk/own-files.ts';
@@ -17,8 +16,7 @@ import {
   WrongStorageError,
 } from '../../../src/layers/lost-disk/storage-ids.ts';
 import { explainFailure } from '../../../src/library/node-errors.ts';
-import { explainMissingAddress } from '../../../src/programs/server/full-advice.ts';
-import { adviceToStartOver } from '../../../src/programs/server/recovery-advice.ts';
+import { explainMissingAddress } from '../../../src/programs/server/member-errors.ts';
 import {
   adviceAfterStop,
   explainUnusableState,
@@ -110,13 +108,13 @@ suite('The error of a server that cannot start from its saved state', () => {
       'its own state file',
       (directory) => save(directory, { uid: 'B' }),
       [],
-      /belongs to server "B": rename the file/,
+      /belongs to server "B": choose another --state-dir or, if .* no state file, rename the file/,
     ],
     [
       'its own state file (old format)',
       (directory) => write(directory, { ...state, uid: 'B' }),
       [],
-      /"B": rename the file/,
+      /"B": choose another --state-dir/,
     ],
     [
       'its original cluster file',
@@ -197,17 +195,6 @@ suite('The error of a server that cannot start from its saved state', () => {
     );
   }
 
-  test('advises renaming the state file of another server if that server has none', (t) => {
-    const directory = temporaryDirectory(t);
-    save(directory, { uid: 'B' });
-    assert.match(
-      start(directory, []),
-      /rename the file so that it is named after B, then start that server, or/,
-    );
-    new JsonStateFile(directory, 'B').save({ ...state, uid: 'B' });
-    assert.match(start(directory, []), /"B": start that server, or choose another --state-dir$/);
-  });
-
   test('explains why the server is in neither the cluster file nor the saved state', () => {
     const options = readServerOptions(['A', '--members', '--state-dir', 'there']);
     const why = (savedState: Parameters<typeof explainMissingAddress>[0], uid = 'D') =>
@@ -224,69 +211,31 @@ suite('The error of a server that cannot start from its saved state', () => {
       ...state,
       membership: { ...membership, used: ['A', 'B', 'C', 'C2', 'D'] },
     };
-    assert.match(
-      why(afterRemoval, 'C'),
-      /^server C was removed .* new name: server\.ts C3 with --join/,
-    );
+    assert.match(why(afterRemoval, 'C'), /^server C was removed .* new name, like C3, with --join/);
   });
 
-  /** Returns the advice for server A after the states of the servers in `lost` were removed. */
-  function adviceWithout(t: TestContext, flags: string[], uids = UIDS, lost = ['A']): string {
-    const directory = temporaryDirectory(t);
-    for (const uid of lost) writeFileSync(join(directory, `${uid}.mark`), '');
-    return adviceOf(failureOf(directory, flags, uids)).join('\n');
-  }
-
   test('gives recovery advice for the cluster’s mode if the state file is lost', (t) => {
-    const REPEATED_FLAGS = ['--members', '--prefer', 'A', '--master', '--drop=0.1'];
-    const cases: readonly [RegExp, string[], string[]?, string[]?][] = [
-      [/needs a quorum.*lost quorum.*let A rejoin them:\n {4}.* --rejoin$/m, []],
-      [
-        /--remove A.*\n.* A2 .*--join B=127.0.0.1:2 --listen 127.0.0.1:1\n.*--add A2/,
-        ['--members'],
-      ],
-      [/--listen 127.0.0.1:1\n/, ['--members', '--listen', '0.0.0.0:1', '--trust-network']],
-      [/ A2 .*--members --prefer A --master --drop=0.1 --join B=/, REPEATED_FLAGS],
+    const cases: readonly [RegExp, string[], string[]?][] = [
+      [/a quorum of the others .* start A with --rejoin: see "Replace a disk"/, []],
+      [/join under a new name: see "Replace a member's disk"/, ['--members']],
       [/"Export and import keys"/, ['--leaderless']],
       [/"Recover from a lost quorum"/, [], ['A', 'B']],
-      [/"Recover from a lost quorum"/, [], UIDS, ['A', 'B']],
     ];
-    for (const [index, [expected, flags, uids, lost]] of cases.entries()) {
-      const advice = adviceWithout(t, flags, uids, lost);
+    for (const [index, [expected, flags, uids]] of cases.entries()) {
+      const directory = temporaryDirectory(t);
+      writeFileSync(join(directory, 'A.mark'), '');
+      const advice = adviceOf(failureOf(directory, flags, uids)).join('\n');
       assert.match(advice, /^To keep the data, move the file back.*\nTo start over/s);
       assert.match(advice, expected);
       assert.equal(advice.includes('--rejoin'), index === 0);
     }
   });
 
-  test('advises renaming a corrupt journal and rejoining, also if peers use JSON', (t) => {
+  test('advises setting a corrupt journal aside and rejoining', (t) => {
     const directory = temporaryDirectory(t);
-    for (const uid of ['B', 'C']) new JsonStateFile(directory, uid).save({ ...state, uid });
     writeFileSync(join(directory, 'A.journal'), 'damaged\n'.repeat(3));
     const advice = adviceOf(failureOf(directory, ['--journal'])).join('\n');
-    assert.match(
-      advice,
-      /rejoin them:\n {4}mv .*A\.journal\S* .*A\.journal\.old\S*\n.* --rejoin\n/,
-    );
-  });
-
-  test('sets aside only the files of servers, and deletes none', (t) => {
-    const directory = temporaryDirectory(t);
-    const options = readServerOptions(['A', '--state-dir', directory]);
-    const names = ['A.mark', 'B.json', 'B.json.conflict', 'C.small.json', 'D.one-file.json'];
-    for (const name of names) writeFileSync(join(directory, name), '');
-    const commands = (isBehindLink = false) =>
-      adviceToStartOver({ ...options, isBehindLink })
-        .slice(1, -1)
-        .join('\n');
-    const movedNames = (text: string) => text.match(/\w+\.[\w.-]*(?:mark|json|conflict)/g);
-    assert.equal(commands(), `    mv ${shellQuote(directory)} ${shellQuote(`${directory}.old`)}`);
-    assert.deepEqual(movedNames(commands(true)), names);
-
-    mkdirSync(join(directory, 'photos'));
-    writeFileSync(join(directory, 'Budget.json'), '');
-    assert.match(commands(), /^ {4}mkdir .*(?:\n {4}mv .*)+$/);
-    assert.deepEqual(movedNames(commands()), names);
+    assert.match(advice, /^To keep the data, undo.*\n.*set aside any files A\.\*, .* --rejoin/);
   });
 
   test('does not advise deleting a state file that a newer version wrote', (t) => {
@@ -309,27 +258,20 @@ suite('The error of a server that cannot start from its saved state', () => {
   });
 });
 
-for (const name of ['A.json', 'A.journal']) {
-  test(`after a stop, the advice does not take an unreadable ${name} for a removed one`, (t) => {
-    const directory = temporaryDirectory(t);
-    const path = join(directory, name);
-    const options = readServerOptions(['A', '--state-dir', directory]);
-    const advise = () => adviceAfterStop(new FilesTakenError(path), options).join('\n');
-    assert.match(advise(), /move the files back/);
-    writeFileSync(path, 'unreadable');
-    assert.match(advise(), /no older copy.*start the server again/s);
-    assert.doesNotMatch(advise(), /To start over/);
-    const inPlaceOfDirectory = { ...options, stateDirectory: path };
-    assert.match(adviceAfterStop(new FilesTakenError(path), inPlaceOfDirectory).join(), /back, or/);
-  });
-}
+test('after its files were taken, a server asks for the latest ones, and never for a reset', (t) => {
+  const directory = temporaryDirectory(t);
+  const options = readServerOptions(['A', '--state-dir', directory]);
+  const advice = adviceAfterStop(new FilesTakenError(join(directory, 'A.json')), options).join();
+  assert.match(advice, /^To keep the data, .* move them back.* Never use an older copy/);
+  assert.doesNotMatch(advice, /To start over/);
+});
 
 suite('A server that a peer refuses warns of a split brain', () => {
   const refusal = (problem: StorageProblem, mayHaveVoted: boolean) =>
     Object.assign(new WrongStorageError(problem, 'B', '0123abcd'), { mayHaveVoted });
   const REMEDIES = [
     ['--journal', '--rejoin'],
-    ['--members', '--remove A'],
+    ['--members', 'under a new name'],
     ['--leaderless', 'Export and import'],
   ] as const;
   for (const [flag, remedy] of REMEDIES) {

@@ -53,13 +53,13 @@ suite('A server with a journal', () => {
     const corrupt = await startAndGetError(cluster, 'A');
     assert.match(
       corrupt,
-      /A\.journal cannot be used: line 1 .*\nTo keep the data, undo .* --rejoin\n/s,
+      /A\.journal cannot be used: line 1 .*\nTo keep the data, undo .* --rejoin: /s,
     );
 
     copyFileSync(journalPath(cluster, 'B'), path);
     assert.match(
       await startAndGetError(cluster, 'A'),
-      /A\.journal cannot be used: it belongs to server "B": start that server/,
+      /A\.journal cannot be used: it belongs to server "B": choose another --state-dir/,
     );
 
     const other = join(cluster.directory, 'other.json');
@@ -94,7 +94,7 @@ suite('A server with a journal', () => {
         writeFileSync(path, cut);
         assert.match(
           await startAndGetError(cluster, 'B'),
-          /B\.journal cannot be used: it has lost its end: .*\nTo keep the data, .* --rejoin\n/s,
+          /B\.journal cannot be used: it has lost its end: .*\nTo keep the data, .* --rejoin: /s,
         );
       }
     }
