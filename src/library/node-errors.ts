@@ -16,10 +16,10 @@ import type { ReplicaOptions } from '../io/host/host.ts';
 import type { ServerWarning } from '../io/host/warnings.ts';
 import { WrongStorageError } from '../layers/lost-disk/storage-ids.ts';
 import type { Doubt } from '../layers/lost-disk/vouching.ts';
-import { STATE_IS_MISSING } from '../state.ts';
+import { MissingStateError } from '../state.ts';
 import { formatList } from '../trace/printable.ts';
 import { FatalStateError, OtherClusterError } from '../validation/cluster-check.ts';
-import { NEWER_VERSION_MESSAGE } from '../validation/format-version.ts';
+import { NewerVersionError } from '../validation/format-version.ts';
 import { NodeError, type NodeErrorCode, type NodeStatus } from './layers/api.ts';
 import { ADVICE_FOR_TWO_STATES } from './layers/digest-comparison.ts';
 
@@ -91,7 +91,7 @@ export function explainState(error: unknown, file: StateFile, options: ReplicaOp
     const message = [`the state file ${file.path} cannot be used: ${why}`, ...advice].join('. ');
     return new NodeError(code, message, { cause: error });
   };
-  if (why.includes(NEWER_VERSION_MESSAGE)) return explain('STORAGE');
+  if (error instanceof NewerVersionError) return explain('STORAGE');
   const otherDirectory = 'To begin a new cluster, give all nodes a new stateDirectory';
   if (error instanceof OtherClusterError) {
     const keepData = `To keep the data, list exactly ${error.members} in the option cluster`;
@@ -103,7 +103,7 @@ export function explainState(error: unknown, file: StateFile, options: ReplicaOp
     const writer = 'Its checksum is valid, so another node, kind of server or version wrote it';
     return explain('OTHER_MACHINE', writer, keepFiles, otherDirectory);
   }
-  if (why === STATE_IS_MISSING) {
+  if (error instanceof MissingStateError) {
     const keepData = 'To keep the data, move the file back, but never an older copy of it';
     return explain('STATE_LOST', keepData, adviceToRejoin(options));
   }
@@ -122,7 +122,7 @@ export function explainStorageIds(
   }
   const why = `the file of storage ids ${path} cannot be used: ${describeError(error)}`;
   const advice = 'Undo any change that you have made to the file, or set it aside: it has a copy';
-  const message = why.includes(NEWER_VERSION_MESSAGE) ? why : `${why}. ${advice}`;
+  const message = error instanceof NewerVersionError ? why : `${why}. ${advice}`;
   return new NodeError('STORAGE', message, { cause: error });
 }
 

@@ -10,10 +10,11 @@ export const NEWER_VERSION_MESSAGE =
 /** A fatal error that an upgrade cures. The server's saved state is intact. */
 export class UpgradeNeededError extends FatalStateError {}
 
-/**
- * Throws `FatalStateError` unless the `version` field is absent or an integer of at most `latest`.
- */
+/** The error for data that a newer version may have written. Never advise discarding such data. */
+export class NewerVersionError extends UpgradeNeededError {}
+
+/** Throws `NewerVersionError` unless `version` is absent or an integer of at most `latest`. */
 export function checkVersion(version: unknown, latest = 1): void {
   const isKnown = Number.isSafeInteger(version) && Number(version) <= latest;
-  if (version !== undefined && !isKnown) throw new FatalStateError(NEWER_VERSION_MESSAGE);
+  if (version !== undefined && !isKnown) throw new NewerVersionError(NEWER_VERSION_MESSAGE);
 }

@@ -14,9 +14,9 @@ import * as nodeFs from 'node:fs';
 import { join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
 import {
+  MissingStateError,
   readServerState,
   type ServerState,
-  STATE_IS_MISSING,
   stateAfterDiskLoss,
 } from '../../state.ts';
 import { checkVersion } from '../../validation/format-version.ts';
@@ -86,7 +86,7 @@ export class JsonStateFile implements StateFile {
       return null;
     }
     // A stub points to a journal, and that journal is gone.
-    if (stubOf(this.#uid).equals(bytes)) throw new Error(STATE_IS_MISSING);
+    if (stubOf(this.#uid).equals(bytes)) throw new MissingStateError();
     if (bytes.length === 0) throw new Error('it is empty');
     // The previous process may have been killed after its rename, but before it fsynced the
     // directory or created the marker file.

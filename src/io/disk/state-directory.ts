@@ -15,7 +15,7 @@ import { constants } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Storage } from '../../environment.ts';
-import { STATE_IS_MISSING } from '../../state.ts';
+import { MissingStateError } from '../../state.ts';
 import { describeError, errorCodeOf, Failure } from '../cli/failure.ts';
 import { explainRefusal, type GuardedFile, unusedPath, whyNotReplace } from './changed-files.ts';
 import { openDirectory, syncDirectory } from './directories.ts';
@@ -188,7 +188,7 @@ export class StateDirectory {
 
   /** Throws an `Error` if the marker file exists. Call it when the state file is missing. */
   checkNeverUsed(): void {
-    if (this.hasMarker) throw new Error(STATE_IS_MISSING);
+    if (this.hasMarker) throw new MissingStateError();
   }
 
   /**

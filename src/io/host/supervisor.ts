@@ -12,7 +12,7 @@ import { WrongStorageError } from '../../layers/lost-disk/storage-ids.ts';
 import { Vouching } from '../../layers/lost-disk/vouching.ts';
 import type { ReplicaEvent } from '../../replica-events.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
-import { type ServerState, stateAfterDiskLoss } from '../../state.ts';
+import { MissingStateError, type ServerState, stateAfterDiskLoss } from '../../state.ts';
 import { isError } from '../../validation/built-ins.ts';
 import { FatalStateError } from '../../validation/cluster-check.ts';
 import { Failure } from '../cli/failure.ts';
@@ -244,10 +244,11 @@ export class Supervisor implements RunningServer {
 }
 
 /**
- * Whether an error is caused by the saved state: a `FatalStateError`, or a plain `Error` while the
- * state is restored. Any other error comes from a layer, perhaps one that the user wrote.
+ * Whether an error is caused by the saved state: one of the two classes for that, or a plain
+ * `Error` while the state is restored. Any other comes from a layer, perhaps the user's own.
  */
 function isStateError(error: unknown, isRestoring: boolean): boolean {
+  if (error instanceof FatalStateError || error instanceof MissingStateError) return true;
   const isPlainError = isError(error) && error.constructor.name === 'Error';
-  return (isRestoring && isPlainError) || error instanceof FatalStateError;
+  return isRestoring && isPlainError;
 }

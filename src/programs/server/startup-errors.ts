@@ -27,10 +27,14 @@ import { readRegularFile, type StateFile } from '../../io/disk/state-directory.t
 import type { ServerWarning } from '../../io/host/warnings.ts';
 import { WrongStorageError } from '../../layers/lost-disk/storage-ids.ts';
 import type { Doubt } from '../../layers/lost-disk/vouching.ts';
-import { STATE_IS_MISSING } from '../../state.ts';
+import { MissingStateError } from '../../state.ts';
 import { formatList, printable } from '../../trace/printable.ts';
 import { FatalStateError, OtherClusterError } from '../../validation/cluster-check.ts';
-import { NEWER_VERSION_MESSAGE, UpgradeNeededError } from '../../validation/format-version.ts';
+import {
+  NEWER_VERSION_MESSAGE,
+  NewerVersionError,
+  UpgradeNeededError,
+} from '../../validation/format-version.ts';
 import { isRecord, UID } from '../../validation/shapes.ts';
 import type { PlainOptions } from './plain-options.ts';
 import {
@@ -56,7 +60,7 @@ export function explainUnusableState(
   const failure = (why: string, ...advice: string[]) =>
     new FailureWithAdvice(`its state file ${path} cannot be used: ${why}`, advice);
   const why = describeError(error);
-  if (why.includes(NEWER_VERSION_MESSAGE)) return failure(why);
+  if (error instanceof NewerVersionError) return failure(why);
 
   const state = readIntactState(file, options);
   if (typeof state?.['uid'] === 'string' && state['uid'] !== options.uid)
@@ -83,7 +87,7 @@ export function explainUnusableState(
     );
   }
   const keepDataAdvice =
-    why === STATE_IS_MISSING
+    error instanceof MissingStateError
       ? 'To keep the data, move the file back, but never an older copy of it.'
       : 'To keep the data, undo any edit that you have made to the file.';
   return failure(why, keepDataAdvice, adviceForLostState(options), ADVICE_TO_START_OVER);
@@ -97,7 +101,7 @@ export function explainUnusableStorageIds(
 ): Failure {
   if (error instanceof Failure) return error;
   const why = `its file of storage ids ${path} cannot be used: ${describeError(error)}`;
-  if (why.includes(NEWER_VERSION_MESSAGE)) return new Failure(why);
+  if (error instanceof NewerVersionError) return new Failure(why);
   return new FailureWithAdvice(why, [
     'To keep the data, undo any edit that you have made to the file, or set it aside. ' +
       `The state of ${options.uid} is not affected, and its peers know its id.`,

@@ -23,8 +23,7 @@
  */
 
 import type { ServerState } from '../../state.ts';
-import { FatalStateError } from '../../validation/cluster-check.ts';
-import { NEWER_VERSION_MESSAGE } from '../../validation/format-version.ts';
+import { NEWER_VERSION_MESSAGE, NewerVersionError } from '../../validation/format-version.ts';
 import { isRecord } from '../../validation/shapes.ts';
 import { checkpointLines, countNestedEntries, estimatedLength } from './journal-checkpoint.ts';
 import {
@@ -274,7 +273,7 @@ export function applyJournalEntry(state: object | null, line: JournalEntry): obj
 
 /** Creates the error for a line that has a valid checksum but invalid content. */
 export function invalidLineError(lineNumber: number): Error {
-  return new FatalStateError(
+  return new NewerVersionError(
     `line ${lineNumber} has a valid checksum but invalid content; perhaps ${NEWER_VERSION_MESSAGE}`,
   );
 }

@@ -11,15 +11,17 @@ import { adviceOf } from '../../../src/io/cli/failure.ts';
 import { JournalFile } from '../../../src/io/disk/journal-file.ts';
 import { JsonStateFile } from '../../../src/io/disk/json-state-file.ts';
 import { FilesTakenError } from '../../../src/io/disk/own-files.ts';
+import { StorageIdFile } from '../../../src/io/disk/storage-id-file.ts';
 import {
   type StorageProblem,
   WrongStorageError,
 } from '../../../src/layers/lost-disk/storage-ids.ts';
-import { explainFailure } from '../../../src/library/node-errors.ts';
+import { explainFailure, explainStorageIds } from '../../../src/library/node-errors.ts';
 import { explainMissingAddress } from '../../../src/programs/server/member-errors.ts';
 import {
   adviceAfterStop,
   explainUnusableState,
+  explainUnusableStorageIds,
 } from '../../../src/programs/server/startup-errors.ts';
 import { PlainReplica } from '../../../src/simulator/world/replicas.ts';
 import { stateAfterDiskLoss } from '../../../src/state.ts';
@@ -249,6 +251,20 @@ suite('The error of a server that cannot start from its saved state', () => {
       assert.match(failure?.message ?? '', /newer version/);
       assert.deepEqual(adviceOf(failure), []);
     }
+  });
+
+  test('does not advise setting aside the storage ids that a newer version wrote', (t) => {
+    const directory = temporaryDirectory(t);
+    const options = readServerOptions(['A', '--state-dir', directory]);
+    const file = new StorageIdFile(directory, 'A');
+    writeFileSync(file.path, '{"version":99}');
+    const isExplained = (error: unknown) => {
+      const failure = explainUnusableStorageIds(error, file.path, options);
+      for (const { message } of [failure, explainStorageIds(error, file.path, options)])
+        assert.match(message, /: run that version instead$/);
+      return adviceOf(failure).length === 0;
+    };
+    assert.throws(() => file.load(), isExplained);
   });
 
   test('names the JSON state file if no journal exists yet', (t) => {
