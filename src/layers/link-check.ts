@@ -13,10 +13,7 @@ import type { ServerState } from '../state.ts';
 import { type Check, describeMismatch, type KnownServers } from '../validation/mismatch.ts';
 
 /** Returns the links beside the chain of `state` that may have changed since the last save. */
-type KeptLinkFinder = (state: ServerState, lastState: ServerState | null) => Link[];
-
-/** Part I keeps no chosen links. Other files may add finders. */
-export const KEPT_LINK_FINDERS: KeptLinkFinder[] = [];
+export type KeptLinkFinder = (state: ServerState, lastState: ServerState | null) => Link[];
 
 const MAX_REMEMBERED_LINKS = 16;
 
@@ -24,6 +21,7 @@ const MAX_REMEMBERED_LINKS = 16;
 export class LinkCheck {
   readonly #founders: readonly Uid[];
   readonly #knownServers: () => KnownServers;
+  readonly #findKeptLinks: KeptLinkFinder;
   #lastState: ServerState | null = null;
   /**
    * The JSON of recent valid links, by id. A link is checked again at each step, because a layer
@@ -31,16 +29,20 @@ export class LinkCheck {
    */
   readonly #validTexts = new Map<LinkId, string>();
 
-  constructor(founders: readonly Uid[], knownServers: () => KnownServers) {
+  /** A server of part I keeps no chosen links, and so needs no `findKeptLinks`. */
+  constructor(
+    founders: readonly Uid[],
+    knownServers: () => KnownServers,
+    findKeptLinks: KeptLinkFinder = () => [],
+  ) {
     this.#founders = founders;
     this.#knownServers = knownServers;
+    this.#findKeptLinks = findKeptLinks;
   }
 
   /** Throws if a state to be saved has an invalid link in its log. */
   checkState(state: ServerState): void {
-    for (const findLinks of KEPT_LINK_FINDERS) {
-      for (const link of findLinks(state, this.#lastState)) this.#checkLink(link);
-    }
+    for (const link of this.#findKeptLinks(state, this.#lastState)) this.#checkLink(link);
     this.#lastState = state;
   }
 

@@ -11,6 +11,7 @@ import { openReplica } from '../io/host/open-replica.ts';
 import type { ServerWarning } from '../io/host/warnings.ts';
 import type { Turns } from '../io/turns.ts';
 import type { Constructor, ReplicatedValue } from '../replicated-value.ts';
+import { findKeptLinks } from '../trace/kept-links.ts';
 import { NodeError } from './layers/api.ts';
 import {
   explainError,
@@ -39,6 +40,7 @@ export interface NodeHostOwner {
 
 export class NodeHost implements Host {
   readonly sinks = [];
+  readonly findKeptLinks = findKeptLinks;
   /** Its `stateDirectory` becomes the real path once that is locked. */
   options: ParsedNodeOptions;
   /** The last warning that was passed on, or null. It may explain why a call times out. */

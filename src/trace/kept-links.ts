@@ -1,12 +1,14 @@
 /** Tells `LinkCheck` which links parts II and III add to a state. */
 import type { Link } from '../chain.ts';
 import type { SavedInstances } from '../epaxos/compaction.ts';
-import { KEPT_LINK_FINDERS } from '../layers/link-check.ts';
 import type { ServerState } from '../state.ts';
 import type { LogOnDisk } from '../store/log/log.ts';
 import { isRecord } from '../validation/shapes.ts';
 
-KEPT_LINK_FINDERS.push(findInLog, findInInstances);
+/** Returns the links of a store's log, or of EPaxos, that may have changed since the last save. */
+export function findKeptLinks(state: ServerState, lastState: ServerState | null): Link[] {
+  return [...findInLog(state, lastState), ...findInInstances(state, lastState)];
+}
 
 /**
  * Returns the links that the log has gained since the last save, one for each instance. Adds

@@ -2,6 +2,7 @@
 
 import type { Uid } from '../../composable-paxos.ts';
 import type { Environment, Messenger } from '../../environment.ts';
+import type { KeptLinkFinder } from '../../layers/link-check.ts';
 import type { Doubt } from '../../layers/lost-disk/vouching.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
 import type { Address, Cluster } from '../cluster.ts';
@@ -71,6 +72,8 @@ export interface Host {
   readonly sinks: readonly Sink[];
   /** Lets the messenger follow changes of the members. They may then be on any machine. */
   readonly Tracker?: typeof MemberTracker | undefined;
+  /** Finds the links that the layers keep in a state, which are then checked before each save. */
+  readonly findKeptLinks?: KeptLinkFinder | undefined;
   /**
    * Called once the UDP port is bound. Returns the replica's messenger: `socket`, or a wrapper that
    * takes out the replies to the host's own clients.

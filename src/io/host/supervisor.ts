@@ -105,7 +105,7 @@ export class Supervisor implements RunningServer {
   }
 
   #createRun(): Run {
-    const { options, files, members, onWarning } = this.#parts;
+    const { options, files, members, host, onWarning } = this.#parts;
     const storage: Storage = {
       load: () => {
         this.#isRestoring = true;
@@ -116,7 +116,11 @@ export class Supervisor implements RunningServer {
         vouching.save(files.state, state);
       },
     };
-    const linkCheck: LinkCheck = new LinkCheck(members.founders, () => replica.knownServers);
+    const linkCheck: LinkCheck = new LinkCheck(
+      members.founders,
+      () => replica.knownServers,
+      host.findKeptLinks,
+    );
     const replica = this.#createReplica(storage, {
       cluster: members.cluster,
       linkCheck,

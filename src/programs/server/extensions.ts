@@ -17,6 +17,7 @@ import { withPreferredMaster } from '../../store/leader-preference.ts';
 import type { Store } from '../../store/store.ts';
 import { Watch } from '../../store/watch.ts';
 import { hideStoreValues } from '../../trace/hidden-commands.ts';
+import { findKeptLinks } from '../../trace/kept-links.ts';
 import { type ExtendedOptions, toExtendedOptions } from './extension-options.ts';
 import { findMembers, findOwnAddress } from './find-members.ts';
 import type { CommandLine } from './flags.ts';
@@ -40,6 +41,7 @@ function createExtensions(options: ExtendedOptions) {
     selectStack: (Stack: ReplicaClass) => replicaFor(options, Stack),
     addOuterLayers: (Replica: ReplicaClass) => addOuterLayers(Replica, options),
     Tracker: MemberTracker,
+    findKeptLinks,
     JournalFile: hasJournal ? JournalFile : null,
     /** Hides only the values in a command, and keeps its other words. */
     hideValues: isStore || isLeaderless ? hideStoreValues : null,

@@ -61,6 +61,7 @@ export interface ServerOptions extends PlainOptions {
 export class ProcessHost implements Host {
   readonly sinks: readonly Sink[];
   readonly Tracker: Host['Tracker'];
+  readonly findKeptLinks: Host['findKeptLinks'];
   readonly #options: ServerOptions;
   readonly #extensions: Extensions | null;
   readonly #lines: LineWriter;
@@ -83,6 +84,7 @@ export class ProcessHost implements Host {
     makeNonBlocking(process.stdout, process.stderr);
     this.sinks = this.#createSinks();
     this.Tracker = options.extensions?.Tracker;
+    this.findKeptLinks = options.extensions?.findKeptLinks;
   }
 
   async connect(socket: UdpMessenger, turns: Turns): Promise<Messenger> {

@@ -28,6 +28,7 @@ import {
   savedEvent,
   type TraceEvent,
 } from '../../trace/events.ts';
+import { findKeptLinks } from '../../trace/kept-links.ts';
 import { isError } from '../../validation/built-ins.ts';
 import { highestNumberIn } from '../../validation/plausibility.ts';
 import type { MachineClock } from './clock.ts';
@@ -215,7 +216,7 @@ export class Machine {
       return this.#world.failed(this.uid, error);
     }
     this.#replica = replica;
-    this.#linkCheck = new LinkCheck(this.members, () => replica.knownServers);
+    this.#linkCheck = new LinkCheck(this.members, () => replica.knownServers, findKeptLinks);
     const vouching = this.#createVouching(replica);
     this.#vouching = vouching;
     this.#hasBegunLoad = false;
