@@ -2,14 +2,16 @@
 import { columnsOf } from './printable.ts';
 
 /** Matches a word with the spaces before it. A short quotation counts as one word. */
-export const WORD_OR_QUOTATION = /\s*(?:"[^"]{0,40}"|\S)+/g;
+const WORD_OR_QUOTATION = /\s*(?:"[^"]{0,40}"|\S)+/g;
+/** Like `WORD_OR_QUOTATION`, but code in backticks is one word too, however long it is. */
+export const WORD_OR_CODE = /\s*(?:`[^`]*`|"[^"]{0,40}"|\S)+/g;
 
 /** The width to assume if it is unknown. A terminal whose size was never set reports 0 columns. */
 export const DEFAULT_COLUMNS = 80;
 /** Longer rows are hard to read, even if they fit. */
 const MAX_COLUMNS = 100;
 
-/** Returns the width for `wrapColumns`. It is `Infinity` for a pipe or a file. */
+/** Returns the width for `wrap`. It is `Infinity` for a pipe or a file. */
 export function proseColumns({ isTTY, columns }: { isTTY?: boolean; columns?: number }): number {
   return isTTY ? Math.min(columns || DEFAULT_COLUMNS, MAX_COLUMNS) : Number.POSITIVE_INFINITY;
 }
@@ -23,9 +25,9 @@ export interface WrapOptions {
 
 /**
  * Breaks a line between words into rows of at most `columns`, which may be `Infinity`. A longer
- * word is not split. If the line may have a path or a command, use `wrapSafely`.
+ * word is not split.
  */
-export function wrapColumns(text: string, columns: number, options: WrapOptions = {}): string[] {
+export function wrap(text: string, columns: number, options: WrapOptions = {}): string[] {
   const { indent = /^ */.exec(text)?.[0] ?? '', part = WORD_OR_QUOTATION } = options;
   if (columns === Number.POSITIVE_INFINITY) return [text];
   const rows: string[] = [];

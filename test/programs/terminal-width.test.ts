@@ -1,6 +1,5 @@
 /** Tests that what the programs print fits a terminal of 80 columns and 24 rows. */
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { test } from 'node:test';
@@ -10,7 +9,6 @@ import { formatEntry } from '../../src/learn/conformance/transcript.ts';
 import { wrapAnswer } from '../../src/programs/client/format.ts';
 import { formatNextSteps, formatSuccess, quoteOutput } from '../../src/programs/conform/report.ts';
 import { promptForCommands } from '../../src/programs/story/prompt.ts';
-import { temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
 import { assertFitsTerminal, runAsIfInTerminal } from '../support/terminal-width.ts';
 import { id, TraceBuilder, update } from '../support/trace-builder.ts';
@@ -68,19 +66,11 @@ test("npm run conform loses nothing of a long entry, or of a server's long line"
   ]);
 });
 
-test('a path with spaces stays on one row, in a note and in an error', async (t) => {
-  const name = `${'a long name '.repeat(8)}.html`;
-  const path = join(temporaryDirectory(t), name);
-  const story = ['src/programs/story/story.ts', 'test/stories/02-duel.txt'] as const;
-  assert.ok((await runAsIfInTerminal(...story, '--diagram', path)).stderr.includes(path));
-  assert.ok((await runAsIfInTerminal('server.ts', 'A', `--cluster=${name}`)).stderr.includes(name));
-});
-
 test('npm run explore keeps a suggested command whole, and escapes no newline', async () => {
   const explore = (...args: string[]) =>
     runAsIfInTerminal('src/programs/explore/explore.ts', '--break', ...args);
   const { stderr } = await explore('number-one-for-all');
-  assert.match(stderr, /try:\n {2}npm run simulate -- --break number-one-for-all$/m);
+  assert.match(stderr, /try:\n {4}npm run simulate -- --break number-one-for-all$/m);
   const { stdout } = await explore('first-value', '--deviations', '1', '--max-runs', '1');
   assert.match(stdout, /bounds\nnote: .*try:\n {4}npm run simulate -- --break first-value$/ms);
 });

@@ -43,14 +43,22 @@ const FLAG_ADVICE: Readonly<Record<SettingProblem, string>> = {
   'cluster not new': '--new-cluster is only for the first start: omit it',
 };
 
+interface FailureOptions extends ErrorOptions {
+  readonly settingProblem?: SettingProblem;
+  /** A command to try instead. It is printed below the message, on a line of its own. */
+  readonly command?: string | null;
+}
+
 /** An expected error, whose message is enough for the user without a stack trace. */
 export class Failure extends Error {
   readonly exitCode: number = 1;
   readonly settingProblem: SettingProblem | null;
+  readonly command: string | null;
 
-  constructor(message?: string, options?: ErrorOptions & { settingProblem?: SettingProblem }) {
+  constructor(message?: string, options?: FailureOptions) {
     super(message, options);
     this.settingProblem = options?.settingProblem ?? null;
+    this.command = options?.command ?? null;
   }
 }
 
@@ -98,7 +106,8 @@ export function printFatalError(error: unknown): number {
 
 /** Returns the advice that comes with an error, if any. */
 export function adviceOf(error: unknown): readonly string[] {
-  return error instanceof FailureWithAdvice ? error.advice : [];
+  if (error instanceof FailureWithAdvice) return error.advice;
+  return error instanceof Failure && error.command !== null ? [`    ${error.command}`] : [];
 }
 
 /**

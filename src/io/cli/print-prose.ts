@@ -1,8 +1,8 @@
 /** Prints a verdict or a report, and wraps it if it goes to a terminal. */
 
 import { printable } from '../../trace/printable.ts';
-import { proseColumns } from '../../trace/wrap-columns.ts';
-import { wrapAdvice, wrapSafely } from './advice.ts';
+import { proseColumns, WORD_OR_CODE, wrap } from '../../trace/wrap-columns.ts';
+import { wrapAdvice } from './advice.ts';
 
 /** Matches a line that stays whole: a command, a stack frame, or a quotation of a server. */
 const VERBATIM = /^ {4}|^recorded: |^ in both: /;
@@ -14,7 +14,7 @@ export function wrapProse(lines: readonly string[], columns: number): string[] {
   return lines.map(printable).flatMap((line) => {
     if (VERBATIM.test(line)) return [line];
     const [margin = ''] = MARGIN.exec(line) ?? [];
-    return wrapSafely(line, columns, { indent: ' '.repeat(margin.length) });
+    return wrap(line, columns, { indent: ' '.repeat(margin.length), part: WORD_OR_CODE });
   });
 }
 

@@ -1,7 +1,6 @@
 /** Finds, creates and fsyncs the directory for a server's files. */
 import * as nodeFs from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { keepPathsWhole } from '../cli/advice.ts';
 import { describeError, errorCodeOf, Failure } from '../cli/failure.ts';
 
 type DirectoryCalls = Pick<typeof nodeFs, 'mkdirSync' | 'openSync' | 'fsyncSync' | 'closeSync'>;
@@ -20,9 +19,7 @@ export function resolveStateDirectory(path: string): string {
     // `resolve` removes `..` as text, even after a link: all releases have put their files there.
     const absolutePath = resolve(path);
     createDirectory(absolutePath, nodeFs, process.platform);
-    const realPath = followLinks(absolutePath);
-    keepPathsWhole(realPath);
-    return realPath;
+    return followLinks(absolutePath);
   });
 }
 

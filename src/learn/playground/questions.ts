@@ -14,7 +14,7 @@
  * `-` is a wrong answer, `+` the right one, and the text after `=>` explains it. `!` is what a
  * server prints in the next step: the proof that the answer is right.
  */
-import { wrapColumns } from '../../trace/wrap-columns.ts';
+import { wrap } from '../../trace/wrap-columns.ts';
 
 export interface Answer {
   readonly text: string;
@@ -122,5 +122,5 @@ export function formatStoryParagraph({ text, isHeading, question }: Paragraph): 
 /** Word-wraps a comment, starting each line with the given prefix. */
 export function wrapComment(firstPrefix: string, continuationPrefix: string, text: string): string {
   const comment = `${firstPrefix} ${text.replaceAll(/\s+/g, ' ')}`;
-  return wrapColumns(comment, MAX_COLUMNS, { indent: `${continuationPrefix} ` }).join('\n');
+  return wrap(comment, MAX_COLUMNS, { indent: `${continuationPrefix} ` }).join('\n');
 }

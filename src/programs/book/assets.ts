@@ -53,7 +53,7 @@ export async function buildSitePlayground(root: string, previewImageUrl?: string
   } catch (error) {
     const reason = (error as { stderr?: string }).stderr?.trim() || describeError(error);
     throw new FailureWithAdvice(`the playground cannot be built: ${reason}`, [
-      'If you have edited the code, npx tsc shows what does not compile.',
+      'If you have edited the code, `npx tsc` shows what does not compile.',
     ]);
   } finally {
     process.off('exit', kill);

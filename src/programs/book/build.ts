@@ -135,6 +135,6 @@ function failOn(problems: readonly string[]): void {
   const count = problems.length === 1 ? 'a problem' : `${problems.length} problems`;
   throw new FailureWithAdvice(`the book has ${count}, so nothing was written`, [
     ...problems,
-    'Correct the pages, or undo your edit from a "Break it" exercise with git checkout.',
+    'Correct the pages, or undo your edit from a "Break it" exercise with `git checkout`.',
   ]);
 }

@@ -50,7 +50,8 @@ export class ProjectFiles {
       return readFileSync(join(this.root, path));
     } catch (error) {
       throw new FailureWithAdvice(`${path} cannot be read: ${describeError(error)}`, [
-        `To restore it, run: git checkout ${path}`,
+        'To restore it, run:',
+        `    git checkout ${path}`,
       ]);
     }
   }

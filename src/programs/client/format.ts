@@ -17,7 +17,7 @@ import type {
 } from '../../store/messages/messages.ts';
 import { formatList, printable, shorten } from '../../trace/printable.ts';
 import { formatId } from '../../trace/text-providers.ts';
-import { wrapColumns } from '../../trace/wrap-columns.ts';
+import { wrap } from '../../trace/wrap-columns.ts';
 
 const VALUE_COLUMNS_IN_ERROR = 40;
 const VALUE_COLUMNS_IN_STATUS = 20;
@@ -62,7 +62,7 @@ export function formatClientReply(server: Uid, reply: Reply, request?: SessionRe
 
 /** Breaks an answer into rows of at most `columns`. A value stays whole, so it can be copied. */
 export function wrapAnswer(answer: string, columns: number): string[] {
-  return wrapColumns(answer, columns, { indent: '  ', part: WORD_OR_VALUE });
+  return wrap(answer, columns, { indent: '  ', part: WORD_OR_VALUE });
 }
 
 /**
@@ -198,7 +198,7 @@ export function formatStatusReport(
   lines.push(['up', `for ${formatDuration(uptimeMs)}`]);
   const textColumns = columns - REPORT_INDENT.length;
   const rows = lines.map(([name, text]) => {
-    const parts = name === 'value' ? [text] : wrapColumns(text, textColumns, { part: CLAUSE });
+    const parts = name === 'value' ? [text] : wrap(text, textColumns, { part: CLAUSE });
     return `  ${name}`.padEnd(REPORT_INDENT.length) + parts.join(`\n${REPORT_INDENT}`);
   });
   return [`server ${server}`, ...rows].join('\n');

@@ -13,7 +13,7 @@ import { whenAborted } from './watch.ts';
 const PROMPT = 'value> ';
 const HELP = [
   'Each line is a value. Ctrl-D, exit and quit wait for the answers first; Ctrl-C exits at once.',
-  'To set exit, quit or help as a value, pass it as an argument: client.ts A help',
+  'To set exit, quit or help as a value, pass it as an argument: `client.ts A help`',
 ];
 const FLAG_REFUSAL =
   'was not sent: flags work only on the command line. To set it as a value, pass it there after --';

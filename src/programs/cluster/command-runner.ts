@@ -218,8 +218,8 @@ export class ClusterCommandRunner {
     return outcome;
   }
 
-  #print(text: string, wrap = wrapAdvice): void {
-    const rows = wrap(printable(text), proseColumns(process.stdout) - PREFIX.length);
+  #print(text: string, layOut = wrapAdvice): void {
+    const rows = layOut(printable(text), proseColumns(process.stdout) - PREFIX.length);
     for (const row of rows) this.#writeLine(PREFIX + row);
   }
 }

@@ -58,9 +58,11 @@ export function explainSpawnError(
 ): string {
   const [program = '', ...args] = argv;
   const path = resolve(directory, program);
-  const tryInstead = (lead: string, ...words: readonly string[]) =>
-    suggestCommand(lead, 'conform', [...words, ...args]);
-  const interpreterHint = `name its interpreter first, as in: ${PYTHON_COMMAND} FILE`;
+  const tryInstead = (...words: readonly string[]) => {
+    const command = suggestCommand('conform', [...words, ...args]);
+    return command === null ? '' : `, as in \`${command}\``;
+  };
+  const interpreterHint = `name its interpreter first, as in \`${PYTHON_COMMAND} FILE\``;
   if (statOf(path)?.isDirectory() && basename(program) !== program) {
     return 'it is a directory; name the program in it';
   }
@@ -72,13 +74,13 @@ export function explainSpawnError(
     return `it is not in your PATH; write ./${program}, or ${interpreterHint}`;
   }
   if (/^\w+=\S*$/.test(program)) {
-    return `a variable needs "env" before it${tryInstead('; try: ', 'env', program)}`;
+    return `a variable needs "env" before it${tryInstead('env', program)}`;
   }
   const words = program.trim().split(/\s+/);
   // The path of a missing program may contain spaces too, but then its folder exists.
   const isInFolder = /\s/.test(dirname(program)) && statOf(dirname(path)) !== null;
   if (words.length > 1 && !isInFolder) {
-    return `the quotes make it one word; leave them out${tryInstead(': ', ...words)}`;
+    return `the quotes make it one word; leave them out${tryInstead(...words)}`;
   }
   return `${describeError(error)}; check its name and your PATH`;
 }

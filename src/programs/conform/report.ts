@@ -13,7 +13,7 @@ import {
 import { formatEntry } from '../../learn/conformance/transcript.ts';
 import type { ColourScheme } from '../../trace/line.ts';
 import { printable, shorten } from '../../trace/printable.ts';
-import { wrapColumns } from '../../trace/wrap-columns.ts';
+import { wrap } from '../../trace/wrap-columns.ts';
 import type { StageResult } from './run-stage.ts';
 
 export const PACKAGE_DIRECTORY = join(import.meta.dirname, '..', '..', '..');
@@ -66,7 +66,7 @@ export function formatResult(
 
 /** Returns the rows that quote a line of the server's output. */
 export function quoteOutput(line: string, columns: number): string[] {
-  return wrapColumns(`    | ${printable(line)}`, columns, { indent: '    |   ', part: JSON_PART });
+  return wrap(`    | ${printable(line)}`, columns, { indent: '    |   ', part: JSON_PART });
 }
 
 /** Returns a line that says so if a server has passed only a part of the generated stage. */

@@ -18,11 +18,11 @@ let headingCount = 0;
 export async function printHeading(text: string): Promise<void> {
   await sleep(PAUSE_MS);
   headingCount += 1;
-  demoOutput.print(`\n${bold(wrap(`== ${headingCount}. ${text} ==`))}`);
+  demoOutput.print(`\n${bold(fitToTerminal(`== ${headingCount}. ${text} ==`))}`);
 }
 
 export function narrate(text: string): void {
-  demoOutput.print(wrap(`-- ${text}`));
+  demoOutput.print(fitToTerminal(`-- ${text}`));
 }
 
 /** Prints a command that the demo runs. It is not wrapped, so that it can be copied. */
@@ -31,10 +31,10 @@ export function printCommand(command: string): void {
 }
 
 export function printConclusion(sentence: string): void {
-  demoOutput.print(bold(wrap(sentence)));
+  demoOutput.print(bold(fitToTerminal(sentence)));
 }
 
-function wrap(line: string): string {
+function fitToTerminal(line: string): string {
   return wrapProse([line], proseColumns(process.stdout)).join('\n');
 }
 

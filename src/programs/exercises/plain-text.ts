@@ -1,6 +1,5 @@
 /** Converts the subset of AsciiDoc that the exercises use to plain text. */
-import { COMMAND } from '../../io/cli/advice.ts';
-import { WORD_OR_QUOTATION, wrapColumns } from '../../trace/wrap-columns.ts';
+import { wrap } from '../../trace/wrap-columns.ts';
 
 /** A line that opens or closes a block: `----`, `....`, `++++`, `====`, or a table's `|===`. */
 const FENCE = /^(?:-{4,}|\.{4,}|\+{4,}|={4,}|\|={3,})$/;
@@ -32,8 +31,8 @@ const BOLD = /(?<![\w*])\*(?=\S)(.*?\S)\*(?![\w*])/g;
 const ITALIC = /(?<!\w)_(?=\S)(.*?\S)_(?!\w)/g;
 /** `^text^` */
 const SUPERSCRIPT = /\^(\w+)\^/g;
-/** A part of a paragraph that stays on one row: a quoted command, however long, or a word. */
-const PART = new RegExp(`\\s*\\(?"${COMMAND.source}[^"]*"\\S*|${WORD_OR_QUOTATION.source}`, 'g');
+/** A part of a paragraph that stays on one row: a word, or a quotation, which may be a command. */
+const PART = /\s*(?:"[^"]*"|\S)+/g;
 
 /** Converts lines of AsciiDoc. Paragraphs are wrapped at `columns`; listings are not. */
 export function asciiDocToText(lines: readonly string[], columns: number): string[] {
@@ -41,7 +40,7 @@ export function asciiDocToText(lines: readonly string[], columns: number): strin
   let paragraph: string[] = [];
   const endParagraph = () => {
     const text = stripInlineMarkup(paragraph.join(' '));
-    if (paragraph.length > 0) output.push(...wrapColumns(text, columns, { part: PART }), '');
+    if (paragraph.length > 0) output.push(...wrap(text, columns, { part: PART }), '');
     paragraph = [];
   };
   for (let index = 0; index < lines.length; index += 1) {

@@ -22,7 +22,7 @@ import {
 import { formatValue } from '../../trace/event-text.ts';
 import { printable } from '../../trace/printable.ts';
 import { formatId } from '../../trace/text-providers.ts';
-import { proseColumns, wrapColumns } from '../../trace/wrap-columns.ts';
+import { proseColumns, wrap } from '../../trace/wrap-columns.ts';
 import { ANY_UID, isRecord } from '../../validation/shapes.ts';
 import {
   describeChange,
@@ -145,7 +145,7 @@ function printRow(lineNumber: string, size: string, text: string): void {
 
 /** Prints a text after `head`. In a terminal, a long text continues below its beginning. */
 function printWrapped(head: string, text: string): void {
-  const rows = wrapColumns(printable(text), proseColumns(process.stdout) - head.length);
+  const rows = wrap(printable(text), proseColumns(process.stdout) - head.length);
   console.log(head + rows.join(`\n${' '.repeat(head.length)}`));
 }
 

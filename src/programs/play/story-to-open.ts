@@ -18,9 +18,9 @@ export async function readStoryToOpen(file: string): Promise<StoryToOpen> {
   const text = await readStory(file);
   if (isTextbookStory(text)) {
     const command = `${rewriteCommandsForNpx('npm run story --')} ${shellQuote(file)}`;
-    throw new Failure(
-      `the playground cannot show the textbook log; play this story with: ${command}`,
-    );
+    throw new Failure('the playground cannot show the textbook log; play this story with:', {
+      command,
+    });
   }
   try {
     const { harm, violations } = parseAndExecute(text);

@@ -122,7 +122,7 @@ async function requestJoin(
   const request = { type: 'change', ...change } as const;
   const result = await client.sendRequest(request, requestOptions);
   if (result.outcome === 'answered') return;
-  const advice = 'check with client.ts --members, or repeat this command';
+  const advice = 'check with `client.ts --members`, or repeat this command';
   const why =
     result.outcome === 'refused'
       ? formatRefusal(request, result, advice)

@@ -14,7 +14,7 @@ import {
   STORE_SITUATIONS,
   type StoreSituation,
 } from '../../simulator/coverage/store-situations.ts';
-import { proseColumns, wrapColumns } from '../../trace/wrap-columns.ts';
+import { proseColumns, wrap } from '../../trace/wrap-columns.ts';
 import type { Options } from './options.ts';
 
 type AnySituation = Situation | StoreSituation | LeaderlessSituation;
@@ -58,7 +58,7 @@ export class Coverage {
     for (const situation of isVerbose ? situations : MAIN_COUNTS) {
       const row = `${String(this.#count(situation)).padStart(10)}  ${situation}`;
       const indent = ' '.repeat(12);
-      console.log(wrapColumns(row, proseColumns(process.stdout), { indent }).join('\n'));
+      console.log(wrap(row, proseColumns(process.stdout), { indent }).join('\n'));
     }
     if (!variant.leases && this.#count('a change of master') > 0) {
       printProse('note: there were masters, because one fault switches the leases on for a while');

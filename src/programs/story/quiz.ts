@@ -9,7 +9,7 @@ import type { Answer, Paragraph } from '../../learn/playground/questions.ts';
 import { formatStoryComment, parseScript, type ScriptItem } from '../../learn/playground/script.ts';
 import { StorySession } from '../../learn/playground/story-session.ts';
 import { printable } from '../../trace/printable.ts';
-import { proseColumns, wrapColumns } from '../../trace/wrap-columns.ts';
+import { proseColumns, wrap } from '../../trace/wrap-columns.ts';
 import { wrapComments, wrapReports } from './terminal-story.ts';
 
 /** An answer is one digit. A longer line is truncated, and rejected like any invalid answer. */
@@ -56,7 +56,7 @@ export async function runQuiz(
     }
     const choices = item.question.answers;
     const rows = choices.flatMap(({ text }, index) =>
-      wrapColumns(`  ${index + 1}. ${printable(text)}`, columns, { indent: '     ' }),
+      wrap(`  ${index + 1}. ${printable(text)}`, columns, { indent: '     ' }),
     );
     print([...wrapProse([item.text], columns), ...rows]);
     const chosen = await readChoice(choices, prompt);

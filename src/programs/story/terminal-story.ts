@@ -1,11 +1,10 @@
 /** Lays a story out for a reader at a terminal. A pipe gets the story as a file instead. */
 
-import { COMMAND } from '../../io/cli/advice.ts';
 import { wrapProse } from '../../io/cli/print-prose.ts';
 import { hasChanged, isReport } from '../../simulator/stories/difference.ts';
 import type { Replay } from '../../simulator/stories/replay.ts';
 import { columnsOf, printable } from '../../trace/printable.ts';
-import { wrapColumns } from '../../trace/wrap-columns.ts';
+import { WORD_OR_CODE, wrap } from '../../trace/wrap-columns.ts';
 
 export const CHANGED_RUN = 'The comments describe the recorded run. This run differs from it.';
 const STORY_IS_ABOVE = 'The verdict. Scroll up to read the whole run.';
@@ -19,7 +18,7 @@ const NEW_ITEM = /^# (?:\d\.|\*) /;
 
 /** Returns the rows of a story. They begin with a warning if the comments may be false. */
 export function layOutStory({ text, steps }: Replay, columns: number): string[] {
-  const label = steps.some(hasChanged) ? [...wrapColumns(CHANGED_RUN, columns), ''] : [];
+  const label = steps.some(hasChanged) ? [...wrap(CHANGED_RUN, columns), ''] : [];
   return [...label, ...wrapReports(wrapComments(text.trimEnd().split('\n'), columns), columns)];
 }
 
@@ -45,7 +44,7 @@ export function wrapComments(lines: readonly string[], columns: number): string[
   for (const line of lines.map(printable)) {
     const paragraph = paragraphs.at(-1);
     const continues = continuationOf(paragraph?.[0] ?? '')?.test(line) && !NEW_ITEM.test(line);
-    if (paragraph && continues && !COMMAND.test(line)) paragraph.push(line);
+    if (paragraph && continues) paragraph.push(line);
     else paragraphs.push([line]);
   }
   return paragraphs.flatMap((paragraph) => {
@@ -54,13 +53,12 @@ export function wrapComments(lines: readonly string[], columns: number): string[
     if (fits || continuationOf(first) === null) return paragraph;
     const [start = '', hashes = ''] = COMMENT_START.exec(first) ?? [];
     const text = [first, ...others.map((line) => line.replace(/^#+ */, ''))].join(' ');
-    return wrapColumns(text, columns, { indent: hashes.padEnd(start.length + 1) });
+    return wrap(text, columns, { indent: hashes.padEnd(start.length + 1), part: WORD_OR_CODE });
   });
 }
 
 /** Returns null unless a paragraph begins with this line. An indented comment is a listing. */
 function continuationOf(first: string): RegExp | null {
-  if (COMMAND.test(first)) return null;
   if (CONTINUATION.heading.test(first)) return CONTINUATION.heading;
   if (CONTINUATION.text.test(first)) return CONTINUATION.text;
   return /^# [?+!-] /.test(first) ? CONTINUATION.item : null;

@@ -177,7 +177,10 @@ suite('npm run exercises', { concurrency: true }, () => {
   test('suggests the path of a chapter that is given by its number', async () => {
     const { code, stderr } = await run(PROGRAM, '18', '--answers');
     assert.equal(code, 1);
-    assert.match(stderr, /expected the path of a chapter.*; try: .*break-it\.adoc"? --answers\n$/);
+    assert.match(
+      stderr,
+      /expected the path of a chapter.*; try:\n {4}.*break-it\.adoc"? --answers\n$/,
+    );
   });
 
   test('rejects an empty or missing chapter or an unknown flag, and supports --help', async (t) => {

@@ -16,5 +16,8 @@ test('explore says so if its bounds are too small to expose the injected bug', a
 test('explore refers to the simulator if the injected bug is in a mixin', async () => {
   const { code, stderr } = await run(EXPLORE, '--break', 'stale-reads');
   assert.equal(code, 2);
-  assert.match(stderr, /^error: --break stale-reads needs whole servers; try: npm run simulate/);
+  assert.match(
+    stderr,
+    /^error: --break stale-reads needs whole servers; try:\n {4}npm run simulate/,
+  );
 });

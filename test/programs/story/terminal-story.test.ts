@@ -49,8 +49,8 @@ test('wrapProse indents the rest of a verdict, and leaves commands and stacks wh
   assert.deepEqual(wrapProse(lines, 10), ['✗ one two', '  three', ...lines.slice(1)]);
 });
 
-test('wrapComments keeps a command whole, and the items of a list apart', () => {
-  const lines = ['# one two three', '# npm run story -- a.txt', '# 1. aaa bbb', '# 2. c'];
+test('wrapComments keeps an indented command whole, and the items of a list apart', () => {
+  const lines = ['# one two three', '#     npm run story -- a.txt', '# 1. aaa bbb', '# 2. c'];
   const rows = ['# one two', '# three', lines[1], '# 1. aaa', '# bbb', '# 2. c'];
   assert.deepEqual(wrapComments(lines, 10), rows);
 });
