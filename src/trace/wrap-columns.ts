@@ -3,8 +3,8 @@ import { columnsOf } from './printable.ts';
 
 /** Matches a word with the spaces before it. A short quotation counts as one word. */
 const WORD_OR_QUOTATION = /\s*(?:"[^"]{0,40}"|\S)+/g;
-/** Like `WORD_OR_QUOTATION`, but code in backticks is one word too, however long it is. */
-export const WORD_OR_CODE = /\s*(?:`[^`]*`|"[^"]{0,40}"|\S)+/g;
+/** Matches a word, or code in backticks, or a quotation that fits a row. */
+export const WORD_OR_CODE = /\s*(?:`[^`]*`|"[^"]{0,70}"|\S)+/g;
 
 /** The width to assume if it is unknown. A terminal whose size was never set reports 0 columns. */
 export const DEFAULT_COLUMNS = 80;

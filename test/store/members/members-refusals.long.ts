@@ -86,7 +86,7 @@ test('server and client reject invalid membership options with exit code 2', asy
     [['A', '--join', 'A=127.0.0.1:1', '--listen', '127.0.0.1:2'], /name another server\n$/],
     [['D', '--join', 'A', '--listen', '127.0.0.1:2'], /the address in --join must be like/],
     [['A', '--passive'], /--passive requires --join/],
-    [['A', '--members', '--rejoin'], /Replace the server with client/],
+    [['A', '--members', '--rejoin'], /join under a new name: see "Replace a member's disk"/],
   ];
   for (const [args, expected] of serverCases) {
     const exit = await run('server.ts', ...args);
