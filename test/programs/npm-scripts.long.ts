@@ -65,13 +65,13 @@ function npm(t: TestContext, cwd: string, ...args: string[]) {
 test('`npm start` runs a cluster that serves the client until Ctrl-C', { skip }, async (t) => {
   const project = await copyProject(t);
   const cluster = npm(t, project, 'start');
-  await cluster.prints(/try: npm run client A hello\n(?:[\s\S]*?listens on){3}/);
+  await cluster.prints(/try:\n {4}npm run client A hello\n(?:[\s\S]*?listens on){3}/);
   const clientExit = await npm(t, project, 'run', 'client', 'A', 'hello').ended;
   assert.equal(clientExit.code, 0, clientExit.output);
   await cluster.prints(/"hello"/);
 
   const second = npm(t, project, 'start');
-  await second.prints(/not at the addresses of config.ts.* --cluster [\s\S]*listens on/);
+  await second.prints(/not at the addresses of config.ts.*\n {4}--cluster [\s\S]*listens on/);
   for (const program of [second, cluster]) {
     program.pressCtrlC();
     assert.equal((await program.ended).code, 0);
@@ -95,7 +95,7 @@ test('`npm run client` fails if a flag comes before npm’s -- separator', { ski
   const { code, output } = await client.ended;
   assert.notEqual(code, 0);
   // From version 12 on, npm refuses the flag itself.
-  assert.match(output, /npm kept --wait for itself; .* run client -- ARGUMENTS\n|EUNKNOWNCONFIG/);
+  assert.match(output, /npm kept --wait for itself; .* run client -- ARGUMENTS`\n|EUNKNOWNCONFIG/);
 });
 
 test('the help of every program has a description and an example', async () => {

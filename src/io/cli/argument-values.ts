@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, join, relative, resolve } from 'node:path';
 import type { Command } from 'commander';
-import { keepPathsWhole, printAdvice } from './advice.ts';
+import { printAdvice } from './advice.ts';
 import { UsageError } from './failure.ts';
 import { resolveInputPath } from './invocation.ts';
 
@@ -23,7 +23,6 @@ const HOME_OF_USER = /^~[\w.-]+[/\\]/;
 export function expandPath(input: string): string {
   const path = input.trim();
   const expanded = HOME.test(path) ? join(homedir(), path.replace(HOME, '')) : path;
-  keepPathsWhole(expanded);
   if (expanded === input && !HOME_OF_USER.test(path)) return input;
   const quoted = JSON.stringify(input);
   if (existsSync(input)) {

@@ -75,9 +75,9 @@ function canEcho(arg: string): boolean {
   return arg.length <= MAX_ECHOED_LENGTH && printable(arg) === arg;
 }
 
-/** Returns `lead` and the `commandLine`, or '' if an error cannot show that command exactly. */
-export function suggestCommand(lead: string, name: string, args: readonly string[]): string {
-  return args.every(canEcho) ? `${lead}${commandLine(name, args)}` : '';
+/** Returns the `commandLine`, or null if an error cannot show that command exactly. */
+export function suggestCommand(name: string, args: readonly string[]): string | null {
+  return args.every(canEcho) ? commandLine(name, args) : null;
 }
 
 /**

@@ -46,11 +46,11 @@ export function checkNpmFlags(command: Command, args: readonly string[]): void {
   const flags = swallowedFlags(command).filter((flag) => !received.includes(flag));
   if (flags.length === 0) return;
   // In PowerShell, `npm` is a script that may drop the `--`, so the user may well have typed it.
-  const advice =
-    process.platform === 'win32'
-      ? 'all arguments go after --, and PowerShell needs npm.cmd, as in: npm.cmd'
-      : 'all arguments go after --, as in: npm';
-  const message = `npm kept ${flags.join(', ')} for itself; ${advice} run ${script} -- ARGUMENTS`;
+  const [npm, note] =
+    process.platform === 'win32' ? ['npm.cmd', ', and PowerShell needs npm.cmd'] : ['npm', ''];
+  const example = `\`${npm} run ${script} -- ARGUMENTS\``;
+  const advice = `all arguments go after --${note}, as in ${example}`;
+  const message = `npm kept ${flags.join(', ')} for itself; ${advice}`;
   if (flags.some((flag) => !FLAGS_SHARED_WITH_NPM.includes(flag))) throw new UsageError(message);
   printAdvice(`warning: ${message}`);
 }

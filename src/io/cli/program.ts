@@ -1,9 +1,7 @@
 /** Shared code of the command-line programs: argument parsing, help, signals and fatal errors. */
-import { tmpdir } from 'node:os';
 import { type Command, CommanderError, type Option } from 'commander';
 import { shorten } from '../../trace/printable.ts';
-import { DEFAULT_COLUMNS, proseColumns } from '../../trace/wrap-columns.ts';
-import { keepPathsWhole, wrapSafely } from './advice.ts';
+import { DEFAULT_COLUMNS, proseColumns, wrap } from '../../trace/wrap-columns.ts';
 import { normalizeValues } from './argument-values.ts';
 import { printFatalError, UsageError } from './failure.ts';
 import { commandLine, npmScript, readPackageVersion, rewriteCommandsForNpx } from './invocation.ts';
@@ -24,8 +22,6 @@ export async function runProgram(main: (args: readonly string[]) => Promise<void
   exitIfOutputFails();
   process.stdout.on('error', onStdoutClosed);
   try {
-    const { INIT_CWD = '' } = process.env; // where the user has typed `npm run`
-    keepPathsWhole(process.cwd(), INIT_CWD, import.meta.dirname, tmpdir());
     await main(process.argv.slice(2));
   } catch (error) {
     const code = printFatalError(error);
@@ -111,7 +107,6 @@ function describeParseError(command: Command, { code, message }: CommanderError)
   const operands = command.registeredArguments;
   if (code === 'commander.excessArguments') {
     const excess = command.args.slice(operands.length);
-    keepPathsWhole(...excess);
     const quoted = excess.map((word) => JSON.stringify(word)).join(' ');
     const names = operands.map((operand) => operand.name().toUpperCase()).join(' ');
     const expected =
@@ -131,7 +126,7 @@ function describeParseError(command: Command, { code, message }: CommanderError)
  */
 function formatHelpHint(command: Command): string {
   if (npmScript() === null) return 'see --help';
-  return `flags go after --, see ${commandLine(command.name(), ['--help'])}`;
+  return `flags go after --, see \`${commandLine(command.name(), ['--help'])}\``;
 }
 
 /** Matches the start of a list's item: its number, or its term and the gap after it. */
@@ -158,14 +153,14 @@ export function wrapHelp(line: string, columns: number): string[] {
   if (columns === Number.POSITIVE_INFINITY) return wrapHelp(line, DEFAULT_COLUMNS);
   if (line.length <= columns) return [line];
   const [term] = TERM.exec(line) ?? [];
-  if (term === undefined) return line.startsWith(' ') ? [line] : wrapSafely(line, columns);
+  if (term === undefined) return line.startsWith(' ') ? [line] : wrap(line, columns);
   const description = line.slice(term.length);
   const room = columns - term.length;
   if (room < MIN_DESCRIPTION_COLUMNS) {
-    return [term.trimEnd(), ...wrapSafely(`      ${description}`, columns)];
+    return [term.trimEnd(), ...wrap(`      ${description}`, columns)];
   }
   const indent = ' '.repeat(term.length);
-  return wrapSafely(description, room).map((row, index) => (index === 0 ? term : indent) + row);
+  return wrap(description, room).map((row, index) => (index === 0 ? term : indent) + row);
 }
 
 /** Writes a help text to stdout, as `wrapHelp` lays out its lines. */

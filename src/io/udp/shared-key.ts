@@ -98,7 +98,7 @@ function checkFile(file: string): void {
     (stats.mode & GROUP_AND_OTHER_BITS) === 0 || (stats.mode & 0o777) === MOUNTED_SECRET_MODE;
   if (process.platform !== 'win32' && !isPrivate) {
     throw new Error(
-      `other users have access to it; make it private with: chmod 600 ${shellQuote(file)}`,
+      `other users have access to it; make it private with \`chmod 600 ${shellQuote(file)}\``,
     );
   }
 }

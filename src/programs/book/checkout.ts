@@ -13,14 +13,14 @@ const DEVELOPMENT_DEPENDENCIES = ['@asciidoctor/core', 'diff', 'minisearch', 'sh
 export function findCheckoutProblem(): FailureWithAdvice | null {
   if (PROJECT.split(sep).includes('node_modules')) {
     return new FailureWithAdvice('the book needs a checkout, and this is an installed package', [
-      'To read the book, clone the repository, run npm ci in it, and run the npm script "book".',
+      'To read the book, clone the repository, run `npm ci` in it, and run the npm script "book".',
     ]);
   }
   const missing = DEVELOPMENT_DEPENDENCIES.filter((name) => !isInstalled(name));
   if (missing.length === 0) return null;
   return new FailureWithAdvice(
     `the book needs a checkout with its development dependencies; missing: ${missing.join(', ')}`,
-    ['To install them, run: npm ci --include=dev'],
+    ['To install them, run `npm ci --include=dev`.'],
   );
 }
 

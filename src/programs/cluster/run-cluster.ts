@@ -7,7 +7,6 @@ import {
   type ListenOptions,
   parseListenOptions,
 } from '../../io/browser/page-server.ts';
-import { wrapAdvice } from '../../io/cli/advice.ts';
 import { describeError } from '../../io/cli/failure.ts';
 import { rewriteCommandsForNpx, shellQuote } from '../../io/cli/invocation.ts';
 import { wrapProse } from '../../io/cli/print-prose.ts';
@@ -15,7 +14,6 @@ import { flushOutput, onSignal, parseArguments, parseWholeNumber } from '../../i
 import { checkLogIsComplete } from '../../io/cli/redirected.ts';
 import { type Cluster, formatAddress } from '../../io/cluster.ts';
 import { exitCleanly, makeNonBlocking, wantsColour } from '../../io/host/terminal.ts';
-import { printable } from '../../trace/printable.ts';
 import { proseColumns } from '../../trace/wrap-columns.ts';
 import { LiveDiagram } from '../watch/live-diagram.ts';
 import { ClusterCommandRunner } from './command-runner.ts';
@@ -105,8 +103,7 @@ async function runCluster(
   try {
     const diagram = await LiveDiagram.open(cluster.traceFiles, listenOptions, writeProse);
     writeLine(`the diagram is at ${diagram.url}`);
-    const hint = printable(formatConnectHint(cluster, wanted));
-    for (const row of wrapAdvice(hint, proseColumns(process.stdout))) writeLine(row);
+    for (const line of formatConnectHint(cluster, wanted)) writeProse(line);
     await cluster.startAll();
     const diagramUpdates = diagram.follow().catch((error) => {
       writeProse(`the live diagram has stopped updating: ${describeError(error)}`);
@@ -129,14 +126,15 @@ async function runCluster(
 function formatConnectHint(
   { addresses, clusterFile, uids }: LocalCluster,
   wanted: Cluster | null,
-): string {
+): string[] {
   const formatAddresses = (cluster: Cluster) => [...cluster.values()].map(formatAddress).join();
   if (wanted !== null && formatAddresses(wanted) === formatAddresses(addresses)) {
     // In an installed package, the suggested command starts with `npx` instead of `npm run`.
-    return rewriteCommandsForNpx(`in another terminal, try: npm run client ${uids[0]} hello`);
+    const command = rewriteCommandsForNpx(`npm run client ${uids[0]} hello`);
+    return ['in another terminal, try:', `    ${command}`];
   }
   const why = wanted === null ? '' : 'the servers are not at the addresses of config.ts, so ';
-  return `${why}clients in other terminals need --cluster ${shellQuote(clusterFile)}`;
+  return [`${why}clients in other terminals need:`, `    --cluster ${shellQuote(clusterFile)}`];
 }
 
 function createPrompt(uids: readonly Uid[]): ClusterPrompt {

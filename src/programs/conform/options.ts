@@ -1,6 +1,5 @@
 /** The command line of `npm run conform`. */
 import { Command } from 'commander';
-import { keepPathsWhole } from '../../io/cli/advice.ts';
 import { UsageError } from '../../io/cli/failure.ts';
 import { commandLine } from '../../io/cli/invocation.ts';
 import { parseArguments, parseWholeNumber } from '../../io/cli/program.ts';
@@ -82,12 +81,13 @@ export function readOptions(args: readonly string[]): Options {
       throw new UsageError(`${flag} cannot be combined with a server command or another option`);
     }
     if (init === undefined) return { action: 'list' };
-    if (init !== true) keepPathsWhole(init);
     return { action: 'init', file: init === true ? DEFAULT_STARTER_FILE : init };
   }
   if (serverArgv.length === 0 || serverArgv[0] === '') {
     const example = commandLine('conform', ['--stage', '1', PYTHON_COMMAND, 'my_server.py']);
-    throw new UsageError(`missing the command that starts your server, as in: ${example}`);
+    throw new UsageError('missing the command that starts your server, as in:', {
+      command: example,
+    });
   }
   return {
     action: 'test',

@@ -5,7 +5,6 @@ import { DEFAULT_STATE_DIR } from '../../../config.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { DEFAULT_WINDOW_MS } from '../../heartbeat-strategy.ts';
 import { KEY_FILE_HELP, parseArguments, useShortHelp } from '../../io/cli/program.ts';
-import { findOption } from '../../io/cli/typos.ts';
 import { parseServerName } from '../../io/cluster.ts';
 import { MIN_KEY_BYTES } from '../../io/udp/envelope.ts';
 
@@ -133,8 +132,6 @@ function shortenHelp(command: Command): void {
 export interface CommandLine {
   readonly uid: Uid;
   readonly flags: OptionValues;
-  /** The arguments without the server's name, for the commands in advice. */
-  readonly typedFlags: readonly string[];
   /** Whether a flag needs part II or III. */
   readonly needsExtensions: boolean;
 }
@@ -148,13 +145,9 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   if (command.opts()['heartbeats'] === true) command.setOptionValue('master', true);
   const flags = command.opts();
   const isGiven = (option: Option) => flags[option.attributeName()] !== undefined;
-  // The name may also be a flag's value, as in `A --prefer A`.
-  const isFlagOrValue = (arg: string, index: number) =>
-    (arg !== name && arg !== '--') || findOption(command, args[index - 1] ?? '')?.required;
   return {
     uid: parseServerName(name),
     flags,
-    typedFlags: args.filter(isFlagOrValue),
     needsExtensions: command.options
       .filter(isGiven)
       .some((flag) => EXTENSION_FLAG.test(flag.name())),

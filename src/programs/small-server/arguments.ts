@@ -3,7 +3,6 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import type { Uid } from '../../composable-paxos.ts';
-import { keepPathsWhole } from '../../io/cli/advice.ts';
 import { printFatalError } from '../../io/cli/failure.ts';
 import { keepLoggingAfterFailure } from '../../io/cli/redirected.ts';
 import { type Cluster, isLoopback } from '../../io/cluster.ts';
@@ -19,7 +18,6 @@ export function readArguments(): { uid: Uid; cluster: Cluster; statePath: string
     if (!uid || excess.length > 0 || !values.cluster || !values['state-dir']) {
       throw new Error('expected one name and both flags');
     }
-    keepPathsWhole(values.cluster, values['state-dir']);
     const cluster = readClusterFile(values.cluster);
     if (!cluster.has(uid)) throw new Error(`there is no server ${uid} in ${values.cluster}`);
     if ([...cluster.values()].some((address) => !isLoopback(address) || address.host === '::1')) {

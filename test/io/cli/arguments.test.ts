@@ -103,12 +103,6 @@ suite('A mistyped flag', () => {
   });
 });
 
-test("parseCommandLine separates the server's name from an equal value of a flag", () => {
-  const flags = ['--prefer', 'A', '-vq', '--state-dir=A'];
-  assert.deepEqual(parseCommandLine(['A', ...flags]).typedFlags, flags);
-  assert.deepEqual(parseCommandLine([...flags, '--', 'A']).typedFlags, flags);
-});
-
 suite('A value on the command line', () => {
   test('is trimmed of surrounding whitespace, as are flag names', () => {
     const { operands, flags } = parse(' a.txt ', '--seed', ' 5\r', '--master\r');
@@ -171,7 +165,7 @@ suite('A flag that npm consumed because -- was missing', () => {
   test('is refused with npm.cmd on Windows, where PowerShell may have dropped the --', (t) => {
     startByNpm(t, { master: 'true' });
     pretendPlatform(t, 'win32');
-    assert.match(catchUsageError(parse), /PowerShell .*: npm\.cmd run x -- ARGUMENTS$/);
+    assert.match(catchUsageError(parse), /PowerShell .* `npm\.cmd run x -- ARGUMENTS`$/);
   });
 
   for (const [settings, args, flags] of [
@@ -186,7 +180,7 @@ suite('A flag that npm consumed because -- was missing', () => {
       const message = catchUsageError(() => parse(...args));
       assert.ok(message.startsWith(`npm kept ${flags} for itself; `), message);
       assert.ok(
-        message.endsWith(`: ${IS_WINDOWS ? 'npm.cmd' : 'npm'} run x -- ARGUMENTS`),
+        message.endsWith(`\`${IS_WINDOWS ? 'npm.cmd' : 'npm'} run x -- ARGUMENTS\``),
         message,
       );
     });
@@ -215,7 +209,7 @@ suite('A flag that npm consumed because -- was missing', () => {
     startByNpm(t, { loglevel: 'verbose' });
     const warnings = captureWarnings(t);
     assert.equal(parse().flags['verbose'], undefined);
-    assert.match(warnings.join('\n'), /^warning: npm kept --verbose .* run x -- ARGUMENTS$/);
+    assert.match(warnings.join('\n'), /^warning: npm kept --verbose .* run x -- ARGUMENTS`$/);
   });
 
   test('is not reported if it comes from .npmrc, or was also given after --', (t) => {

@@ -65,7 +65,7 @@ test('a token file that other users can read is refused', NEEDS_FILE_MODES, (t) 
   writeFileSync(file, 'long-enough-for-a-token\n');
   chmodSync(file, 0o644);
   const args = ['A', '--store', '--http', '8001', '--http-token-file', file];
-  assert.throws(() => readServerOptions(args), { exitCode: 2, message: /: chmod 600 / });
+  assert.throws(() => readServerOptions(args), { exitCode: 2, message: / `chmod 600 / });
 });
 
 test('--http binds a bare port to loopback', () => {
@@ -129,5 +129,5 @@ test('a private key that other users can read is refused', NEEDS_FILE_MODES, (t)
   chmodSync(cert[1], 0o644);
   assert.equal(read()?.tls?.cert, TEST_TLS.cert);
   chmodSync(key[1], 0o644);
-  assert.throws(read, { exitCode: 2, message: /: chmod 600 / });
+  assert.throws(read, { exitCode: 2, message: / `chmod 600 / });
 });

@@ -317,7 +317,8 @@ suite('A shared key', () => {
     const file = keyFile(t);
     for (const mode of [0o640, 0o604, 0o620, 0o601, 0o444, 0o460]) {
       chmodSync(file, mode);
-      const hasAdvice = ({ message }: Error) => message.endsWith(`: chmod 600 ${shellQuote(file)}`);
+      const hasAdvice = ({ message }: Error) =>
+        message.endsWith(`\`chmod 600 ${shellQuote(file)}\``);
       assert.throws(() => loadSharedKey(file, {}), hasAdvice, mode.toString(8));
     }
     for (const mode of [0o600, 0o400, 0o440]) {
