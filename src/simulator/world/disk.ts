@@ -104,19 +104,61 @@ export function mayVote({ votesFrom, instanceNumber }: ServerState): boolean {
 /** The invalid contents that a power cut leaves in a file that was renamed but never fsynced. */
 const TORN_CONTENT = {};
 
-/** A state file: its contents, and whether they survive a power cut. */
-interface StateFile {
-  readonly state: ServerState;
+/** A file: its contents, and whether they survive a power cut. */
+interface File<State> {
+  readonly state: State;
   isSynced: boolean;
+}
+
+/** A path whose file is replaced in the four steps of a save. */
+export class ReplacedFile<State> {
+  /** The file whose directory entry is fsynced, and so survives a power cut. */
+  durable: File<State> | null = null;
+  #temporary: File<State> | null = null;
+  /** The files renamed since the last fsync of the directory, latest last. */
+  #pendingRenames: File<State>[] = [];
+
+  /** The file that a process finds at the path. */
+  get current(): File<State> | null {
+    return this.#pendingRenames.at(-1) ?? this.durable;
+  }
+
+  /** Performs one step. Only `write` needs a `state`. */
+  perform(step: SaveStep, state: State | null = null): void {
+    switch (step) {
+      case 'write':
+        if (state !== null) this.#temporary = { state, isSynced: false };
+        return;
+      case 'sync':
+        if (this.#temporary !== null) this.#temporary.isSynced = true;
+        return;
+      case 'rename':
+        if (this.#temporary !== null) this.#pendingRenames.push(this.#temporary);
+        this.#temporary = null;
+        return;
+      case 'sync directory':
+        this.durable = this.current;
+        this.#pendingRenames = [];
+    }
+  }
+
+  /** Keeps a `fraction`, from 0 to 1, of the renames that are not fsynced, and undoes the rest. */
+  powerCut(fraction: number): void {
+    const survivors = Math.floor(fraction * (this.#pendingRenames.length + 1));
+    this.durable = this.#pendingRenames[survivors - 1] ?? this.durable;
+    this.#pendingRenames = [];
+    this.#temporary = null;
+  }
+
+  remove(): void {
+    this.powerCut(0);
+    this.durable = null;
+  }
 }
 
 /** A simulated disk whose state file is replaced atomically on each save. */
 export class Disk implements VirtualDisk {
-  #temporary: StateFile | null = null;
-  /** The file whose directory entry is fsynced, and so survives a power cut. */
-  #durableFile: StateFile | null = null;
-  /** The files renamed since the last fsync of the directory, latest last. */
-  #pendingRenames: StateFile[] = [];
+  readonly #path = new ReplacedFile<ServerState>();
   /** The marker: a state was once on this disk. */
   #hasMarker = false;
   /** Set when a power cut has left an empty file. */
@@ -145,7 +187,8 @@ export class Disk implements VirtualDisk {
   }
 
   get synced(): ServerState | null {
-    return this.#durableFile?.isSynced === true ? this.#durableFile.state : null;
+    const { durable } = this.#path;
+    return durable?.isSynced === true ? durable.state : null;
   }
 
   get words(): string {
@@ -198,47 +241,27 @@ export class Disk implements VirtualDisk {
   }
 
   lose(): void {
-    this.#temporary = null;
-    this.#durableFile = null;
+    this.#path.remove();
     this.#tornContent = null;
     this.#corruptedState = null;
-    this.#pendingRenames = [];
   }
 
   powerCut(fraction: number): DiskLoss {
     const before = this.#content;
-    // The first `survivors` renames reach the disk, and the later ones are undone.
-    const survivors = Math.floor(fraction * (this.#pendingRenames.length + 1));
-    this.#durableFile = this.#pendingRenames[survivors - 1] ?? this.#durableFile;
-    this.#pendingRenames = [];
-    this.#temporary = null;
-    if (this.#durableFile?.isSynced === false) this.#tornContent = TORN_CONTENT;
+    this.#path.powerCut(fraction);
+    if (this.#path.durable?.isSynced === false) this.#tornContent = TORN_CONTENT;
     if (this.#content === before) return 'nothing';
     return this.#tornContent === null ? 'save' : 'file';
   }
 
-  get #file(): StateFile | null {
-    return this.#pendingRenames.at(-1) ?? this.#durableFile;
+  get #file(): File<ServerState> | null {
+    return this.#path.current;
   }
 
   /** Performs one step. `state` is null for the `sync directory` that precedes a load. */
   #performStep(step: SaveStep, state: ServerState | null): void {
-    switch (step) {
-      case 'write':
-        if (state !== null) this.#temporary = { state, isSynced: false };
-        return;
-      case 'sync':
-        if (this.#temporary !== null) this.#temporary.isSynced = true;
-        return;
-      case 'rename':
-        if (this.#temporary !== null) this.#pendingRenames.push(this.#temporary);
-        this.#temporary = null;
-        this.#corruptedState = null;
-        return;
-      case 'sync directory':
-        this.#durableFile = this.#pendingRenames.at(-1) ?? this.#durableFile;
-        this.#pendingRenames = [];
-        this.#hasMarker ||= this.#durableFile !== null;
-    }
+    this.#path.perform(step, state);
+    if (step === 'rename') this.#corruptedState = null;
+    if (step === 'sync directory') this.#hasMarker ||= this.#path.durable !== null;
   }
 }

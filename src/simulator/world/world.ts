@@ -8,7 +8,7 @@
  */
 
 import { compareProposalIds, type Uid } from '../../composable-paxos.ts';
-import type { ClientAddress, Timer } from '../../environment.ts';
+import type { ClientAddress } from '../../environment.ts';
 import { findAcceptorState } from '../../epaxos/instance.ts';
 import type { Outcome } from '../../layers/clients/session.ts';
 import type { StorageMessage } from '../../layers/lost-disk/vouching.ts';
@@ -22,7 +22,7 @@ import type { SkippableStep } from './disk.ts';
 import { type Forgery, forge } from './forger.ts';
 import { type Answer, Machine, type MachineHost, type ReplicaClass } from './machine.ts';
 import { type Datagram, Network } from './network.ts';
-import { type TimerEntry, TimerQueue } from './timer-queue.ts';
+import { TrueTime } from './true-time.ts';
 
 /** The receiver id that the network uses for replies to clients. */
 const CLIENT = '0';
@@ -79,7 +79,7 @@ export function recordMasterStatus(
   if (last !== undefined) statuses.set(last, replica?.isMaster === true);
 }
 
-export class World implements MachineHost {
+export class World extends TrueTime implements MachineHost {
   readonly seed: string | number;
   readonly uids: readonly Uid[];
   /** The initial members of the cluster. */
@@ -108,12 +108,11 @@ export class World implements MachineHost {
   readonly #turnEnded: (uid: Uid) => void;
   readonly #byHand: boolean;
   readonly #overstayers: ReadonlySet<Uid>;
-  readonly #timers = new TimerQueue();
-  #nowMs = 0;
   readonly #clients = new Map<ClientAddress, (from: Uid, message: Reply) => void>();
   #clientSeq = 0;
 
   constructor(options: WorldOptions) {
+    super();
     this.seed = options.seed;
     this.uids = options.uids;
     this.founders = options.founders ?? options.uids;
@@ -141,11 +140,6 @@ export class World implements MachineHost {
     return this.#byHand || this.skippedSaveSteps.some((step) => step !== 'vouching');
   }
 
-  /** True time in milliseconds since the world began. */
-  get nowMs(): number {
-    return this.#nowMs;
-  }
-
   /** Returns the machine of this uid. Throws if there is none. */
   machine(uid: Uid): Machine {
     const machine = this.machines.get(uid);
@@ -156,42 +150,6 @@ export class World implements MachineHost {
   /** Returns the machine that receives the datagrams for this uid. */
   receiverAt(uid: Uid): Machine {
     return this.wipedMachines.get(uid) ?? this.machine(uid);
-  }
-
-  /** Schedules `action` after `delayMs` of true time. */
-  later(delayMs: number, action: () => void): TimerEntry {
-    return this.#timers.add(this.#nowMs + delayMs, action);
-  }
-
-  /** Schedules `action` like `later`, and returns a timer that can be cancelled. */
-  setTimer(delayMs: number, action: () => void): Timer {
-    const entry = this.later(delayMs, action);
-    return {
-      cancel: () => {
-        entry.act = null;
-      },
-    };
-  }
-
-  /** The true time of the next scheduled event; infinity if there is none. */
-  get nextAtMs(): number {
-    return this.#timers.nextAtMs;
-  }
-
-  /** Runs the next scheduled event if it is due by `untilMs`. Returns false if none is. */
-  step(untilMs: number): boolean {
-    if (this.#timers.nextAtMs > untilMs) return false;
-    const entry = this.#timers.pop();
-    if (entry === undefined || entry.act === null) return false;
-    this.#nowMs = entry.atMs;
-    entry.act();
-    return true;
-  }
-
-  /** Runs all events due by `untilMs`, and advances the time to it. */
-  runUntil(untilMs: number): void {
-    while (this.step(untilMs));
-    this.#nowMs = Math.max(this.#nowMs, untilMs);
   }
 
   /** Registers `onReply` as the receiver of replies to this client. */
