@@ -8,6 +8,7 @@
 import { isatty } from 'node:tty';
 import type { Uid } from '../../composable-paxos.ts';
 import { NO_COLOURS, type TimeStyle } from '../../trace/line.ts';
+import { RenewalFilter } from '../../trace/renewals.ts';
 import { RetransmissionFilter } from '../../trace/retransmissions.ts';
 import { createColourScheme } from '../cli/colours.ts';
 import { keepLoggingAfterFailure } from '../cli/redirected.ts';
@@ -39,12 +40,18 @@ export function createTerminalSink(
   lines: LineWriter,
 ): Sink {
   const rows: string[] = [];
+  const renewals = new RenewalFilter();
+  let isHidden = false;
   const filter = new RetransmissionFilter({
     uids,
     verbose: options.isVerbose,
     time: options.time,
     paint: wantsColour(options) ? createColourScheme(uids) : NO_COLOURS,
-    write: (row) => rows.push(row),
+    write(row, _, parts) {
+      // A row without parts continues the one above it.
+      if (parts !== undefined) isHidden = !options.isVerbose && renewals.hides(parts);
+      if (!isHidden) rows.push(row);
+    },
   });
   // Servers may share a terminal. One write keeps the lines of others out of an event's rows.
   const flush = () => {
@@ -52,6 +59,7 @@ export function createTerminalSink(
   };
   return {
     show(event) {
+      renewals.observe(event);
       filter.show(event);
       flush();
     },
