@@ -34,6 +34,7 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   'npm run mutate -- src/update-queue.ts': 'it takes minutes; mutants.long.ts does less',
   'npm run bench': 'it takes minutes; bench.long.ts does less',
   'npm run bench -- --store --delay 20 --rounds 3': 'it takes minutes; bench.long.ts does less',
+  'npm run bench -- --textbook': 'it is a benchmark, and needs an idle machine',
   'npm run bench -- --leaderless': 'it is a benchmark, and needs an idle machine',
   'npm run bench -- --store --against etcd': 'it needs etcd',
   'npm run explore -- --leaderless': 'it takes minutes; epaxos/explorer.test.ts does less',
@@ -53,6 +54,12 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   'node --import tsx test/examples/last-seat.ts B pear': 'it runs until it is stopped',
   'node --import tsx test/examples/last-seat.ts C fig': 'it runs until it is stopped',
   'node --import tsx test/examples/last-seat.ts C kiwi': 'it runs until it is stopped',
+  // `log-server.long.ts` runs these on free ports.
+  ...Object.fromEntries(
+    LISTINGS.flatMap(({ text }) => parseSteps(text))
+      .filter(({ line }) => /log-server| --parallel /.test(line))
+      .map(({ line }) => [line, 'the reader waits for the servers, and kills one']),
+  ),
   // `containers.long.ts` covers these without a container engine.
   'sudo chown 1000 ~/containers.key': 'it needs root',
   'docker compose up --build --detach': 'it needs a container engine',

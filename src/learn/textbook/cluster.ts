@@ -1,4 +1,4 @@
-/** Servers of the textbook log with disks and a network, for its stories, game and tests. */
+/** Servers of the textbook log with disks and a network, for its stories and its game. */
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import { Ledger } from './ledger.ts';
 import { LogServer, type Message, type Outgoing, type SavedState } from './textbook-log.ts';
@@ -30,7 +30,7 @@ export class Cluster {
   /** Called after each turn of a server, with what it sends. */
   onTurn: (uid: Uid, outgoing: Outgoing) => void = () => {};
   readonly #servers = new Map<Uid, LogServer>();
-  readonly #disks = new Map<Uid, SavedState>();
+  readonly #disks = new Map<Uid, SavedState[]>();
   readonly #Server: typeof LogServer;
 
   /** A test may pass a `Server` with a bug in it. */
@@ -61,9 +61,10 @@ export class Cluster {
   turn(uid: Uid, act: (server: LogServer) => Outgoing): void {
     const server = this.server(uid);
     const outgoing = runAsServer(uid, () => act(server));
-    if (server.acceptor.state !== this.#disks.get(uid)) {
-      this.#disks.set(uid, server.acceptor.state);
-      this.ledger.record(uid, server.acceptor.state);
+    const save = server.acceptor.takeUnsaved();
+    if (save !== null) {
+      this.#disks.set(uid, [...(this.#disks.get(uid) ?? []), save]);
+      this.ledger.record(uid, save);
     }
     for (const message of outgoing.messages) {
       for (const to of outgoing.to === 'all' ? this.uids : [outgoing.to]) {
@@ -89,7 +90,7 @@ export class Cluster {
 
   /** Lets a leader send heartbeats over a perfect network, until one of them changes nothing. */
   settle(leader: Uid): void {
-    const stateOf = ({ acceptor, learner }: LogServer) => [acceptor.state, [...learner.chosen]];
+    const stateOf = ({ acceptor, learner }: LogServer) => [acceptor, [...learner.chosen]];
     const snapshot = () => JSON.stringify([...this.#servers.values()].map(stateOf));
     for (let count = 0; count < MAX_HEARTBEATS_TO_SETTLE; count += 1) {
       const before = snapshot();

@@ -49,7 +49,7 @@ export function play(
   for (const exchange of past.map(parseExchange)) {
     runExchange(cluster, exchange, exchange.needsLeader ? undefined : 'accept');
   }
-  const before = new Map(uids.map((uid) => [uid, cluster.server(uid).acceptor.state.entries]));
+  const before = new Map(uids.map((uid) => [uid, { ...cluster.server(uid).acceptor.entries }]));
   const firstSlot = cluster.server(reader).learner.commitIndex + 1;
   const reported: Entry[] = [];
   let id = '';

@@ -1,7 +1,7 @@
 /**
  * The Multi-Paxos of "Paxos Made Simple", §3, with a commit index added: a log of numbered *slots*,
- * many of them open at once. The servers of this project do not use this file. Nothing here sends,
- * waits or writes to disk: a message goes in, and messages come out.
+ * many of them open at once. `server.ts` does not use this file. Nothing here sends, waits or
+ * writes to disk: a message goes in, and messages come out.
  *
  * Every slot is one instance of Paxos. But a prepare names no value, so a server can send it before
  * it knows what it will propose, and can send one prepare for all slots. With promises from a
@@ -21,7 +21,8 @@
  * not know what is chosen there proposes only with promises from a quorum, which report what they
  * have accepted there. That is plain Paxos, and its proof holds, however many servers try to lead.
  *
- * Left out: timers, reads, snapshots, retries of clients, and a limit on the open slots.
+ * `log-replica.ts` adds timers, clients and a limit on the open slots. Reads and snapshots are left
+ * out.
  */
 import {
   type AcceptedMessage,
@@ -92,13 +93,19 @@ export interface Behind {
 
 export type Message = Prepare | LogPromise | NackMessage | Accept | Accepted | Commit | Behind;
 
-/** The acceptors of all slots in one. Its owner must save `state` before any message leaves. */
+/** The acceptors of all slots in one. Its owner must save its changes before any message leaves. */
 export class LogAcceptor {
-  /** Replaced, never modified: `state !== before` means that there is something to save. */
-  state: SavedState;
+  promisedId: ProposalId | null = null;
+  readonly entries: Record<Slot, Entry> = {};
+  /** The entries that have changed since the last save; null if there is nothing to save. */
+  #unsaved: Record<Slot, Entry> | null = null;
 
-  constructor(saved: SavedState) {
-    this.state = saved;
+  /** `saves` has all that `takeUnsaved` has returned in earlier runs, in order. */
+  constructor(saves: readonly SavedState[]) {
+    for (const save of saves) {
+      this.promisedId = save.promisedId;
+      Object.assign(this.entries, save.entries);
+    }
   }
 
   /** Promises for all slots, and reports the entries that the leader asks for. */
@@ -106,7 +113,7 @@ export class LogAcceptor {
     if (this.isBelowPromise(proposalId)) return this.nack(proposalId);
 
     this.promise(proposalId);
-    const entries = Object.values(this.state.entries).filter(({ slot }) => slot >= firstSlot);
+    const entries = Object.values(this.entries).filter(({ slot }) => slot >= firstSlot);
     return { type: 'promise', proposalId, entries };
   }
 
@@ -116,23 +123,34 @@ export class LogAcceptor {
 
     this.promise(proposalId);
     const entry = { slot, proposalId, proposalValue };
-    this.state = { ...this.state, entries: { ...this.state.entries, [slot]: entry } };
+    const isRepeat = compareProposalIds(proposalId, this.entries[slot]?.proposalId ?? null) === 0;
+    if (!isRepeat) {
+      this.entries[slot] = entry;
+      this.#unsaved = { ...this.#unsaved, [slot]: entry };
+    }
     return { type: 'accepted', ...entry };
   }
 
   /** Raises the promise to this id, unless it is that high already. */
   promise(proposalId: ProposalId): void {
-    if (compareProposalIds(proposalId, this.state.promisedId) > 0) {
-      this.state = { ...this.state, promisedId: proposalId };
-    }
+    if (compareProposalIds(proposalId, this.promisedId) <= 0) return;
+    this.promisedId = proposalId;
+    this.#unsaved ??= {};
+  }
+
+  /** Returns the promise and the changed entries, or null if nothing has changed since last time. */
+  takeUnsaved(): SavedState | null {
+    const entries = this.#unsaved;
+    this.#unsaved = null;
+    return entries && { promisedId: this.promisedId, entries };
   }
 
   isBelowPromise(proposalId: ProposalId): boolean {
-    return compareProposalIds(proposalId, this.state.promisedId) < 0;
+    return compareProposalIds(proposalId, this.promisedId) < 0;
   }
 
   protected nack(proposalId: ProposalId): NackMessage {
-    const promisedProposalId = this.state.promisedId;
+    const promisedProposalId = this.promisedId;
     if (promisedProposalId === null) throw new Error('refused without having promised');
     return { type: 'nack', proposalId, promisedProposalId };
   }
@@ -141,6 +159,8 @@ export class LogAcceptor {
 /** The proposers of all slots in one, for one proposal id. They share their first phase. */
 export class Leader {
   readonly proposalId: ProposalId;
+  /** The first slot after all that this leader knows of. */
+  nextSlot: Slot;
   readonly #quorum: number;
   readonly #promisesFrom = new Set<Uid>();
   /** For each slot, the entry with the highest id in the promises. */
@@ -153,6 +173,7 @@ export class Leader {
     this.proposalId = proposalId;
     this.#quorum = quorum;
     this.#values = new Map(prefix.map((value, index) => [index + 1, value]));
+    this.nextSlot = prefix.length + 1;
   }
 
   get isElected(): boolean {
@@ -173,9 +194,9 @@ export class Leader {
 
   /** Proposes in every slot that needed the first phase, up to the last that is reported. */
   #takeOver(): Accept[] {
-    const firstSlot = this.#nextSlot;
-    const lastSlot = Math.max(0, ...this.#reported.keys());
-    for (let slot = firstSlot; slot <= lastSlot; slot += 1) {
+    const firstSlot = this.nextSlot;
+    for (const slot of this.#reported.keys()) this.nextSlot = Math.max(this.nextSlot, slot + 1);
+    for (let slot = firstSlot; slot < this.nextSlot; slot += 1) {
       const reported = this.#reported.get(slot);
       if (reported === undefined) this.#values.set(slot, NO_OP);
       else this.#values.set(slot, reported.proposalValue);
@@ -186,7 +207,8 @@ export class Leader {
   /** Proposes in the next slot. It is unused, and the promises cover it, so it needs no prepare. */
   propose(command: Command): Accept[] {
     if (!this.isElected) throw new Error('asked to propose without a quorum');
-    const slot = this.#nextSlot;
+    const slot = this.nextSlot;
+    this.nextSlot += 1;
     this.#values.set(slot, command);
     return this.acceptsFrom(slot);
   }
@@ -194,13 +216,13 @@ export class Leader {
   /** Returns the accepts for this slot and all later ones. It does no harm to send them again. */
   acceptsFrom(firstSlot: Slot): Accept[] {
     const { proposalId } = this;
-    return [...this.#values]
-      .filter(([slot]) => slot >= firstSlot)
-      .map(([slot, proposalValue]) => ({ type: 'accept', slot, proposalId, proposalValue }));
-  }
-
-  get #nextSlot(): Slot {
-    return Math.max(0, ...this.#values.keys()) + 1;
+    const accepts: Accept[] = [];
+    for (let slot = firstSlot; slot < this.nextSlot; slot += 1) {
+      const proposalValue = this.#values.get(slot);
+      if (proposalValue === undefined) continue;
+      accepts.push({ type: 'accept', slot, proposalId, proposalValue });
+    }
+    return accepts;
   }
 }
 
@@ -208,6 +230,8 @@ export class Leader {
 export class LogLearner {
   /** The values that this server knows to be chosen. There may be gaps between them. */
   readonly chosen = new Map<Slot, Command>();
+  /** The chosen values from slot 1 up to the first gap. */
+  readonly prefix: Command[] = [];
   /** The commands that this server has given to its state machine, in that order. */
   readonly applied: Command[] = [];
   readonly #quorum: number;
@@ -215,16 +239,6 @@ export class LogLearner {
 
   constructor(quorum: number) {
     this.#quorum = quorum;
-  }
-
-  /** The chosen values from slot 1 up to the first gap. */
-  get prefix(): Command[] {
-    const values: Command[] = [];
-    for (let slot = 1; ; slot += 1) {
-      const value = this.chosen.get(slot);
-      if (value === undefined) return values;
-      values.push(value);
-    }
   }
 
   /** The last slot before the first gap. */
@@ -244,6 +258,9 @@ export class LogLearner {
     if (this.chosen.has(slot)) return;
     const before = this.commitIndex;
     this.chosen.set(slot, proposalValue);
+    for (let next = before + 1; this.chosen.has(next); next += 1) {
+      this.prefix.push(this.chosen.get(next) as Command);
+    }
     for (const command of this.prefix.slice(before)) {
       if (command !== NO_OP) this.applied.push(command);
     }
@@ -254,9 +271,10 @@ export class LogLearner {
    * the leader's id holds the leader's value. Any other entry may hold a value that has lost.
    */
   receiveCommit({ proposalId, commitIndex }: Commit, { entries }: SavedState): Behind[] {
-    for (const entry of Object.values(entries)) {
-      const isLeadersOwn = compareProposalIds(entry.proposalId, proposalId) === 0;
-      if (entry.slot <= commitIndex && isLeadersOwn) this.#learn(entry);
+    for (let slot = this.commitIndex + 1; slot <= commitIndex; slot += 1) {
+      const entry = entries[slot];
+      const isLeadersOwn = compareProposalIds(entry?.proposalId ?? null, proposalId) === 0;
+      if (entry !== undefined && isLeadersOwn) this.#learn(entry);
     }
     const firstSlot = this.commitIndex + 1;
     return firstSlot <= commitIndex ? [{ type: 'behind', proposalId, firstSlot }] : [];
@@ -270,8 +288,8 @@ export interface Outgoing {
 }
 
 /**
- * The three roles of one server. After each call, its owner must save `acceptor.state`, and only
- * then send the result. A restarted server has only that state, and learns the rest again.
+ * The three roles of one server. After each call, its owner must save the acceptor's changes, and
+ * only then send the result. A restarted server has only those saves, and learns the rest again.
  */
 export class LogServer {
   readonly uid: Uid;
@@ -280,9 +298,9 @@ export class LogServer {
   readonly #quorum: number;
   #leader: Leader | null = null;
 
-  constructor(uid: Uid, quorum: number, saved: SavedState = { promisedId: null, entries: {} }) {
+  constructor(uid: Uid, quorum: number, saves: readonly SavedState[] = []) {
     this.uid = uid;
-    this.acceptor = new LogAcceptor(saved);
+    this.acceptor = new LogAcceptor(saves);
     this.learner = new LogLearner(quorum);
     this.#quorum = quorum;
   }
@@ -291,9 +309,18 @@ export class LogServer {
     return this.#leader?.isElected === true;
   }
 
+  get isCampaigning(): boolean {
+    return this.#leader?.isElected === false;
+  }
+
+  /** The slot that a leader's next command gets; null if this server does not lead. */
+  get nextSlot(): Slot | null {
+    return this.#leader?.isElected ? this.#leader.nextSlot : null;
+  }
+
   /** Starts the first phase. Call it when no leader has been heard for a while. */
   campaign(): Outgoing {
-    const number = (this.acceptor.state.promisedId?.number ?? 0) + 1;
+    const number = (this.acceptor.promisedId?.number ?? 0) + 1;
     const proposalId = { number, uid: this.uid };
     this.acceptor.promise(proposalId); // saved before the prepare leaves, so no id is used twice
     this.#leader = new Leader(proposalId, this.#quorum, this.learner.prefix);
@@ -340,7 +367,7 @@ export class LogServer {
         return [];
       case 'commit':
         this.acceptor.promise(message.proposalId); // so that an old leader steps down
-        return this.learner.receiveCommit(message, this.acceptor.state);
+        return this.learner.receiveCommit(message, this.acceptor);
       case 'behind':
         return this.#leaderWith(message.proposalId)?.acceptsFrom(message.firstSlot) ?? [];
     }

@@ -38,6 +38,7 @@ import { benchRestarts } from './restart.ts';
 import { benchSaves } from './saves.ts';
 import { benchStores, type StoreSettings } from './store-bench.ts';
 import { formatStoreTable, type StoreReport } from './store-report.ts';
+import { benchTextbook } from './textbook.ts';
 import { thriftyTables } from './thrifty.ts';
 import { measureTurns, type TurnsSettings } from './turns.ts';
 
@@ -58,7 +59,7 @@ interface Settings {
   readonly hasMemory: boolean;
   readonly outputFile: string;
   /** If set, only this is measured. */
-  readonly only: 'saves' | 'restart' | 'long run' | 'leaderless' | null;
+  readonly only: 'saves' | 'restart' | 'long run' | 'leaderless' | 'textbook' | null;
   /** The number of links for `--restart` and `--long-run`. */
   readonly links: number;
   /** The delay of datagrams between servers; null: delay is not measured. */
@@ -102,6 +103,7 @@ function readSettings(args: readonly string[]): Settings {
     .option('--long-run', 'what an update costs after --links links, compared with a thousand')
     .option('--delay <MS>', 'with --store (64 clients) or --catch-up: delay of each datagram')
     .option('--leaderless', 'measure only what a leader costs, and what it saves')
+    .option('--textbook', 'measure only the textbook log, beside the chain')
     .option('--store', 'stores instead, with up to 256 clients')
     .option('--links <N>', 'length of the log whose cost is measured', '100000')
     .option('--against <OTHER>', 'with --store: compare with etcd, if it is installed')
@@ -133,6 +135,7 @@ function readSettings(args: readonly string[]): Settings {
 
 function parseOnly(options: Readonly<Record<string, unknown>>): Settings['only'] {
   if (options['leaderless'] === true) return 'leaderless';
+  if (options['textbook'] === true) return 'textbook';
   if (options['saves'] === true) return 'saves';
   if (options['restart'] === true) return 'restart';
   return options['longRun'] === true ? 'long run' : null;
@@ -339,7 +342,7 @@ function estimateSeconds(settings: Settings): number {
   const { only, turns, catchUp, delayMs, storeSettings, rounds, hasMemory } = settings;
   const media = hasMemory ? 2 : 1;
   if (only !== null)
-    return { saves: 8 * media, restart: 30, 'long run': 30, leaderless: 140 }[only];
+    return { saves: 8 * media, restart: 30, 'long run': 30, leaderless: 140, textbook: 40 }[only];
   if (turns !== null) return turns.hasJournals ? 20 : 10;
   if (catchUp !== null) return 30 + 3 * (delayMs ?? 0);
   if (delayMs !== null) return 5 + (rounds + 1) * (0.5 + 0.18 * delayMs);
@@ -358,6 +361,7 @@ await runProgram(async (args) => {
   const duration = formatDuration(estimateSeconds(settings));
   console.log(`With the default sizes, this takes about ${duration} on two idle cores.`);
   if (only === 'leaderless') return showLeaderless(stateDirectory);
+  if (only === 'textbook') return printTables(benchTextbook(stateDirectory));
   if (only !== null) return showOnly(only, settings);
   if (turns !== null) return measureTurns(turns, (line) => console.log(line));
   if (catchUp !== null) return printTables(benchCatchUp({ ...catchUp, delayMs: delayMs ?? 0 }));

@@ -17,7 +17,15 @@ import { HttpClients } from './http-clients.ts';
 import { type Member, pollServers } from './members.ts';
 import type { Restart } from './store-report.ts';
 
-export type Kind = 'floor' | 'master' | 'plain' | 'append' | 'store' | 'leaderless' | 'node';
+export type Kind =
+  | 'floor'
+  | 'master'
+  | 'plain'
+  | 'append'
+  | 'store'
+  | 'leaderless'
+  | 'node'
+  | 'textbook';
 export const KINDS: readonly Kind[] = ['floor', 'master', 'plain'];
 /** The kinds that run a script of their own instead of `server.ts`. */
 const OWN_SCRIPTS: Partial<Readonly<Record<Kind, string>>> = {
@@ -25,6 +33,8 @@ const OWN_SCRIPTS: Partial<Readonly<Record<Kind, string>>> = {
   append: 'src/programs/bench/append-floor.ts',
   node: 'src/programs/bench/node-process.ts',
 };
+
+const LOG_SERVER = 'src/programs/log-server/server.ts';
 
 /** The flags of the kinds that run `server.ts`. */
 const SERVER_FLAGS: Partial<Readonly<Record<Kind, readonly string[]>>> = {
@@ -108,7 +118,7 @@ export class BenchProcesses {
       const flags = [...serverFlags(kind, clusterFile, stateDirectory), ...http, ...extraFlags];
       const args =
         ownScript === undefined
-          ? ['server.ts', uid, ...flags]
+          ? [kind === 'textbook' ? LOG_SERVER : 'server.ts', uid, ...flags]
           : [ownScript, uid, clusterFile, stateDirectory];
       return { child: this.#spawn(...args), args, port, httpPort };
     });
@@ -236,9 +246,9 @@ export class BenchProcesses {
 }
 
 function serverFlags(kind: Kind, clusterFile: string, stateDirectory: string): string[] {
+  const flags = ['--cluster', clusterFile, '--state-dir', stateDirectory];
   // `--quiet`, because printing an event takes longer than handling it.
-  const flags = ['--quiet', '--cluster', clusterFile, '--state-dir', stateDirectory];
-  return [...(SERVER_FLAGS[kind] ?? []), ...flags];
+  return kind === 'textbook' ? flags : [...(SERVER_FLAGS[kind] ?? []), '--quiet', ...flags];
 }
 
 function pinToCore(core: number, pid: number | undefined): void {

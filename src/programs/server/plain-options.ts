@@ -109,7 +109,7 @@ function parseTimeStyle(text: string): TimeStyle {
   throw new UsageError(`--time must be short or full, not ${JSON.stringify(text)}`);
 }
 
-function parseFaults({ drop, duplicate, delay }: OptionValues): NetworkFaults {
+export function parseFaults({ drop, duplicate, delay }: OptionValues): NetworkFaults {
   // Matches `MIN-MAX`. Without a match both are NaN, which fails the comparison below.
   const [, from, to] = /^([0-9]{1,6}) ?- ?([0-9]{1,6})$/.exec(delay) ?? [];
   const minDelayMs = Number(from);

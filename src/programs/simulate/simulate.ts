@@ -18,6 +18,7 @@ import { type Options, readOptions, warnAboutImpossibleFaults } from './options.
 import { simulateOutages } from './outage-runs.ts';
 import { Progress } from './progress.ts';
 import { formatServerOutput, Recording } from './recording.ts';
+import { simulateTextbook } from './textbook-runs.ts';
 import { reportViolation } from './violation-report.ts';
 
 class Simulation {
@@ -136,11 +137,15 @@ class Simulation {
   }
 }
 
+/** Returns whether all seeds have passed. */
+function simulate(options: Options): boolean {
+  if (options.isTextbook) return simulateTextbook(options);
+  if (options.isOutage) return simulateOutages({ ...options, clusterKind: options.variant });
+  return new Simulation(options).runAllSeeds();
+}
+
 await runWithLayerWarnings(async (args) => {
   const options = readOptions(args);
   warnAboutImpossibleFaults(options);
-  const hasPassed = options.isOutage
-    ? simulateOutages({ ...options, clusterKind: options.variant })
-    : new Simulation(options).runAllSeeds();
-  process.exitCode = hasPassed ? 0 : 1;
+  process.exitCode = simulate(options) ? 0 : 1;
 });

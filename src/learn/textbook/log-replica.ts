@@ -1,0 +1,102 @@
+/**
+ * The textbook log with timers, and a save before every send. It does no I/O of its own, so it runs
+ * both over UDP and in the simulator.
+ */
+import type { Uid } from '../../composable-paxos.ts';
+import type { ClientAddress, Timer } from '../../environment.ts';
+import type { Reply } from '../../messages.ts';
+import { LogClients, type Request } from './log-clients.ts';
+import type { LogServer, Message, Outgoing, SavedState } from './textbook-log.ts';
+
+export const HEARTBEAT_MS = 250;
+/** A server campaigns after one to two times this long without a message from the leader. */
+export const ELECTION_MS = 2_000;
+
+export interface LogEnvironment {
+  /** Returns only once the changes would survive a power cut. */
+  save(changes: SavedState): void;
+  send(to: Uid, message: Message): void;
+  reply(to: ClientAddress, message: Reply): void;
+  after(delayMs: number, callback: () => void): Timer;
+  random(): number;
+  /** Called whenever the log may have changed. */
+  onChange(): void;
+}
+
+export class LogReplica {
+  readonly log: LogServer;
+  readonly clients: LogClients;
+  readonly #uids: readonly Uid[];
+  readonly #environment: LogEnvironment;
+  /** The prepare of our latest campaign. */
+  #prepare: Outgoing = { to: 'all', messages: [] };
+  #electionTimer: Timer | null = null;
+
+  constructor(log: LogServer, uids: readonly Uid[], environment: LogEnvironment) {
+    this.log = log;
+    this.clients = new LogClients(log, (to, message) => environment.reply(to, message));
+    this.#uids = uids;
+    this.#environment = environment;
+  }
+
+  start(): void {
+    this.#restartElectionTimer();
+    this.#beat();
+  }
+
+  receive(from: Uid, message: Message): void {
+    this.#turn(this.log.receive(from, message));
+    const isFromLeader = from === this.log.acceptor.promisedId?.uid;
+    if (isFromLeader || message.type === 'nack') this.#restartElectionTimer();
+  }
+
+  receiveFromClient(client: ClientAddress, request: Request): void {
+    this.clients.receive(client, request);
+    this.#serveClients();
+  }
+
+  /** A candidate repeats its prepare, a leader sends a heartbeat, and a follower sends nothing. */
+  #beat(): void {
+    this.#turn(this.log.isCampaigning ? this.#prepare : this.log.heartbeat());
+    this.#environment.after(HEARTBEAT_MS, () => this.#beat());
+  }
+
+  /** Each server draws its timeout from a range of its own, so two seldom campaign at once. */
+  #restartElectionTimer(): void {
+    const rank = this.#uids.indexOf(this.log.uid);
+    const jitter = (rank + this.#environment.random()) / this.#uids.length;
+    this.#electionTimer?.cancel();
+    this.#electionTimer = this.#environment.after(ELECTION_MS * (1 + jitter), () => {
+      this.#restartElectionTimer();
+      if (this.log.isLeading || this.log.isCampaigning) return;
+      this.#prepare = this.log.campaign();
+      this.#turn(this.#prepare);
+    });
+  }
+
+  #turn(outgoing: Outgoing): void {
+    this.#saveAndSend(outgoing);
+    this.#serveClients();
+  }
+
+  /** Answers what is applied, and proposes as many waiting commands as the window allows. */
+  #serveClients(): void {
+    for (let command = this.clients.advance(); command !== null; command = this.clients.advance()) {
+      this.#saveAndSend(this.log.submit(command));
+    }
+    this.#environment.onChange();
+  }
+
+  /** Our own copy of a message needs no network. It comes last, so that the peers need not wait. */
+  #saveAndSend({ to, messages }: Outgoing): void {
+    const changes = this.log.acceptor.takeUnsaved();
+    if (changes !== null) this.#environment.save(changes);
+
+    const { uid } = this.log;
+    const receivers = to === 'all' ? this.#uids : [to];
+    for (const message of messages) {
+      for (const peer of receivers) if (peer !== uid) this.#environment.send(peer, message);
+      if (receivers.includes(uid)) this.#saveAndSend(this.log.receive(uid, message));
+    }
+  }
+}

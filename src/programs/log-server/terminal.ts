@@ -1,0 +1,72 @@
+/** Prints what has changed in a log server: its role, and its row of slots. */
+import chalk from 'chalk';
+import type { LogReplica } from '../../learn/textbook/log-replica.ts';
+import { formatRow, formatValue, ROW_LEGEND } from '../../learn/textbook/log-row.ts';
+import { NO_OP } from '../../learn/textbook/textbook-log.ts';
+import { formatTime, LINE_COLUMNS } from '../../trace/line.ts';
+import { printable, shorten } from '../../trace/printable.ts';
+import { formatId } from '../../trace/text-providers.ts';
+
+const TOPIC_COLUMNS = 6;
+/** The changes of this long share one row, so that a burst does not scroll the screen. */
+const ROW_DELAY_MS = 100;
+
+export class LogTerminal {
+  readonly #replica: LogReplica;
+  /** The last text under each topic, which is not printed again. */
+  readonly #printed = new Map<string, string>();
+  #wasLeading = false;
+  #rowTimer: NodeJS.Timeout | null = null;
+
+  constructor(replica: LogReplica) {
+    this.#replica = replica;
+    this.print('start', ROW_LEGEND);
+  }
+
+  update(): void {
+    const { isLeading } = this.#replica.log;
+    this.print('role', this.#describeRole(), chalk.bold);
+    if (isLeading && !this.#wasLeading) this.#printTakeover();
+    this.#wasLeading = isLeading;
+    this.#rowTimer ??= setTimeout(() => {
+      this.#rowTimer = null;
+      this.print('log', formatRow(this.#replica, this.#room));
+    }, ROW_DELAY_MS);
+  }
+
+  print(topic: string, text: string, style = (line: string) => line): void {
+    if (this.#printed.get(topic) === text) return;
+    this.#printed.set(topic, text);
+    console.log(this.#prefix(topic) + style(shorten(printable(text), this.#room)));
+  }
+
+  #describeRole(): string {
+    const { uid, isLeading, isCampaigning, acceptor } = this.#replica.log;
+    if (acceptor.promisedId === null) return 'I wait for a leader';
+    const id = formatId(acceptor.promisedId);
+    if (isLeading) return `a quorum has promised ${id}: I LEAD`;
+    if (isCampaigning) return `no leader is heard: I ask for promises of ${id}`;
+    return acceptor.promisedId.uid === uid ? 'I wait for a leader' : `I follow ${id}`;
+  }
+
+  /** A new leader has just accepted its own proposals, in all slots above its commit index. */
+  #printTakeover(): void {
+    const { acceptor, learner } = this.#replica.log;
+    const open = Object.values(acceptor.entries).filter(({ slot }) => slot > learner.commitIndex);
+    const adopted = open
+      .filter(({ proposalValue }) => proposalValue !== NO_OP)
+      .map(({ slot, proposalValue }) => `${slot}:${formatValue(proposalValue)}`);
+    const gaps = open.flatMap(({ slot, proposalValue }) => (proposalValue === NO_OP ? slot : []));
+    if (adopted.length > 0) this.print('adopt', `the promises report ${adopted.join(' ')}`);
+    if (gaps.length > 0) this.print('no-op', `they report no command in slots ${gaps.join(' ')}`);
+  }
+
+  #prefix(topic: string): string {
+    return `${formatTime(Date.now())} ${this.#replica.log.uid} ${topic.padEnd(TOPIC_COLUMNS)}`;
+  }
+
+  /** The columns behind the prefix. */
+  get #room(): number {
+    return (process.stdout.columns || LINE_COLUMNS) - this.#prefix('').length;
+  }
+}

@@ -1,0 +1,48 @@
+/** `npm run simulate -- --textbook`: runs the servers of the textbook log under random faults. */
+import { performance } from 'node:perf_hooks';
+import { rewriteCommandsForNpx } from '../../io/cli/invocation.ts';
+import { printProse } from '../../io/cli/print-prose.ts';
+import { formatRow, ROW_LEGEND } from '../../learn/textbook/log-row.ts';
+import { RandomRun } from '../../learn/textbook/random-run.ts';
+import { Harm } from '../../learn/textbook/run-checks.ts';
+import type { Options } from './options.ts';
+import { Progress } from './progress.ts';
+
+/** Runs all seeds. At the first harm, prints its seed and the logs, and returns false. */
+export function simulateTextbook(options: Options): boolean {
+  const { firstSeed, lastSeed, timeLimitSeconds, servers } = options;
+  const endMs = performance.now() + timeLimitSeconds * 1_000;
+  const progress = new Progress();
+  let seedCount = 0;
+  let commandCount = 0;
+  printProse(`${servers} servers of the textbook log, from seed ${firstSeed}`);
+  for (let seed = firstSeed; seed <= lastSeed && performance.now() < endMs; seed += 1) {
+    const run = new RandomRun(seed, servers);
+    try {
+      run.run();
+    } catch (error) {
+      progress.end();
+      const command = `npm run simulate -- --textbook --seed ${seed} --servers ${servers}`;
+      console.log(`Seed ${seed} fails. To repeat it:\n  ${rewriteCommandsForNpx(command)}`);
+      if (!(error instanceof Harm)) throw error;
+      printLogs(run);
+      printProse(`✗ ${error.message}`);
+      return false;
+    }
+    seedCount += 1;
+    commandCount += run.checks.isAnswered.size;
+    progress.show(`${seedCount} seeds, 0 violations`);
+  }
+  progress.end();
+  const seeds = seedCount === 1 ? '1 seed' : `${seedCount} seeds`;
+  printProse(`${seeds}, no violation: ${commandCount.toLocaleString('en')} commands confirmed`);
+  return true;
+}
+
+/** Prints each server's whole log, because the slot at fault may be any. */
+function printLogs({ replicas }: RandomRun): void {
+  printProse(`The logs (${ROW_LEGEND}):`);
+  for (const [uid, replica] of replicas) {
+    printProse(`${uid}  ${formatRow(replica, Number.POSITIVE_INFINITY)}`);
+  }
+}

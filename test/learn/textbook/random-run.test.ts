@@ -1,0 +1,63 @@
+/** Tests the log servers in random runs, and that the runs find each broken rule. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { RandomRun } from '../../../src/learn/textbook/random-run.ts';
+import { Harm } from '../../../src/learn/textbook/run-checks.ts';
+import { NO_OP } from '../../../src/learn/textbook/textbook-log.ts';
+import { BREAK_IT } from '../../../src/programs/book/break-it.ts';
+import { BREAK_IT_LISTINGS } from '../../support/book.ts';
+import { quickOrLong, quickSample } from '../../support/extent.ts';
+import { seeds } from '../../support/seeds.ts';
+import { LOG, loadBroken } from './load-broken.ts';
+
+for (const serverCount of [3, 5]) {
+  test(`${serverCount} log servers agree under faults, and then answer every client`, () => {
+    const runsWith = { noOp: 0, twoLeaders: 0, gap: 0, retryInLog: 0 };
+    const sample = quickSample(seeds(100), 10);
+    for (const seed of sample) {
+      const reached = new Set<keyof typeof runsWith>();
+      const run = new RandomRun(seed, serverCount);
+      run.onTurn = ({ log: { learner }, clients }) => {
+        const leaders = [...run.replicas.values()].filter(({ log }) => log.isLeading);
+        if (leaders.length > 1) reached.add('twoLeaders');
+        if (learner.chosen.size > learner.commitIndex) reached.add('gap');
+        if (learner.applied.length > clients.executed.size) reached.add('retryInLog');
+      };
+      assert.doesNotThrow(() => run.run(), `seed ${seed}`);
+      if (run.checks.ledger.decisions.some(({ value }) => value === NO_OP)) reached.add('noOp');
+      for (const situation of reached) runsWith[situation] += 1;
+    }
+    for (const [situation, count] of Object.entries(runsWith)) {
+      assert.ok(count >= quickOrLong(0, 1), `${count} runs reach ${situation}`);
+    }
+  });
+}
+
+const BOOK_EDITS = BREAK_IT_LISTINGS.filter(({ text }) => text.includes(LOG)).map(
+  ({ title }) => title.split(BREAK_IT)[1] ?? '',
+);
+const OTHER_EDITS = [
+  'in `receivePrepare`, delete the line with `this.promise`',
+  'in `receivePrepare`, change `slot >= firstSlot` to `slot === firstSlot`',
+  'delete the line with `this.promisedId = save.promisedId`',
+  'delete the line with `Object.assign`',
+  'change `size >= this.#quorum` to `size >= this.#quorum - 1`',
+  'change `new Learner(this.#quorum)` to `new Learner(this.#quorum - 1)`',
+  'in `receiveCommit`, change `; slot <= commitIndex` to `; slot <= commitIndex + 1`',
+];
+
+test('the chapters of the textbook log have edits for the runs to find', () => {
+  assert.ok(BOOK_EDITS.length >= 7);
+});
+
+for (const edit of quickSample([...BOOK_EDITS, ...OTHER_EDITS], 5)) {
+  test(`random runs of the textbook log find the harm of this edit: ${edit}`, async () => {
+    const Broken = await loadBroken(edit);
+    const runAll = () => {
+      for (let seed = 1; seed <= 200; seed += 1) {
+        for (const serverCount of [3, 5]) new RandomRun(seed, serverCount, Broken).run();
+      }
+    };
+    assert.throws(runAll, Harm);
+  });
+}
