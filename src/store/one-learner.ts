@@ -18,8 +18,8 @@
  * If a server misses a `chosen_id`, the master's next message for a later instance shows the server
  * that it is behind.
  *
- * A server uses `accepted_id` only after its master has used `chosen_id` under the current lease,
- * and a master sends the full link to a server whose latest answer was not an `accepted_id`. Safety
+ * A server uses `accepted_id` only after a `chosen_id` or a heartbeat under the current lease, and
+ * a master sends the full link to a server whose latest answer was not an `accepted_id`. Safety
  * does not need this handshake, but stored stories and playground URLs record its messages.
  */
 
@@ -55,7 +55,7 @@ export function OneLearner<TBase extends Constructor<Leases & LogSender>>(Base: 
     readonly #peersUsingIds = new Set<Uid>();
     /** The instance in which the current lease was chosen. */
     #leaseInstance = 0;
-    /** The distinguished learner: the lease holder. Null until it has sent a `chosen_id`. */
+    /** The distinguished learner: the lease holder. Null until the handshake. */
     #learner: Uid | null = null;
 
     override receive(from: Uid, message: PeerMessage): void {
@@ -67,6 +67,10 @@ export function OneLearner<TBase extends Constructor<Leases & LogSender>>(Base: 
         case 'chosen_id':
           noteSender(this, from, this.environment.clock);
           return this.#receiveChosenId(from, message);
+        case 'heartbeat':
+          // With heartbeats no further lease is chosen, so a restarted server would wait for ever.
+          if (this.chain.lease?.holder === from) this.#learner = from;
+          return super.receive(from, message);
         case 'accepted':
         case 'sync_request':
           this.#peersUsingIds.delete(from);

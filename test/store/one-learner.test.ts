@@ -4,7 +4,8 @@ import { suite, test } from 'node:test';
 import type { Link } from '../../src/chain.ts';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { PeerMessage } from '../../src/messages.ts';
-import { MasterStoreReplica } from '../../src/store/replicas.ts';
+import { World } from '../../src/simulator/world/world.ts';
+import { HeartbeatStoreReplica, MasterStoreReplica } from '../../src/store/replicas.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const LEASE_OF_A: Link = { lease: 'A', id: 'A-00000000-1' };
@@ -107,4 +108,32 @@ suite('A master that counts the votes', () => {
     assert.equal(server.deliver({ type: 'accepted_id', instanceNumber, proposalId: other }), '');
     assert.equal(server.replica.instanceNumber, 1);
   });
+});
+
+test('with heartbeats, a follower that has restarted answers with ids again', () => {
+  const uids = [...'ABC'];
+  let votes: string[] = [];
+  const world = new World({
+    uids,
+    seed: 1,
+    replicaClass: HeartbeatStoreReplica,
+    trace: (event) => {
+      if (event.event === 'send' && event.message.type.startsWith('accepted')) {
+        votes.push(event.message.type);
+      }
+    },
+    wrong: (_, why) => assert.fail(why),
+  });
+  const wait = () => world.runUntil(world.nowMs + 5_000);
+  for (const uid of uids) world.machine(uid).start();
+  wait();
+  const master = uids.find((uid) => world.machine(uid).replica?.isMaster) ?? assert.fail();
+  const follower = world.machine(master === 'C' ? 'B' : 'C');
+  follower.kill();
+  follower.start();
+  wait();
+  votes = [];
+  world.submit(master, 'set n 1');
+  wait();
+  assert.deepEqual(votes, ['accepted_id', 'accepted_id']);
 });
