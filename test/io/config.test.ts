@@ -9,7 +9,7 @@ import { findByName } from '../../src/io/cli/find-by-name.ts';
 import { addressOf, parseCluster } from '../../src/io/cluster.ts';
 import { readClusterFile } from '../../src/io/cluster-file.ts';
 import { wantsColour } from '../../src/io/host/terminal.ts';
-import { describeBindError } from '../../src/io/udp/udp-socket.ts';
+import { describeBindError } from '../../src/io/udp/open-socket.ts';
 import { describeKind, findTraitConflict, type Kind, TRAITS } from '../../src/store/modes.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { readServerOptions } from '../support/server-options.ts';

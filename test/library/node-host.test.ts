@@ -1,5 +1,5 @@
 /** Tests `NodeHost`: its errors, its warnings, and that it leaves nothing open. */
-import { readStateOnDisk } from '../../src/io/disk/state-on-disk.ts';
+import { readStateOnDisk } from '../../src/io/disk/read-state.ts';
 import '../../src/trace/all-modes.ts';
 import assert from 'node:assert/strict';
 import { createHook } from 'node:async_hooks';
@@ -13,7 +13,7 @@ import { splitAddress } from '../../src/io/cluster.ts';
 import { JournalFile } from '../../src/io/disk/journal-file.ts';
 import type { ServerWarning } from '../../src/io/host/warnings.ts';
 import { freePorts, LOOPBACK } from '../../src/io/processes/free-port.ts';
-import { openSocket } from '../../src/io/udp/udp-socket.ts';
+import { openSocket } from '../../src/io/udp/open-socket.ts';
 import { NodeError, type NodeErrorCode } from '../../src/library/layers/api.ts';
 import { explainWarning } from '../../src/library/node-errors.ts';
 import { NodeHost } from '../../src/library/node-host.ts';

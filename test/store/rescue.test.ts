@@ -10,7 +10,7 @@ import { LeaderlessReplica } from '../../src/epaxos/replicas.ts';
 import { rescueLeaderlessKeys } from '../../src/epaxos/rescue.ts';
 import { JournalFile } from '../../src/io/disk/journal-file.ts';
 import { JsonStateFile } from '../../src/io/disk/json-state-file.ts';
-import { readStateOnDisk } from '../../src/io/disk/state-on-disk.ts';
+import { readStateOnDisk } from '../../src/io/disk/read-state.ts';
 import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
 import { PlainReplica } from '../../src/simulator/world/replicas.ts';
 import { World } from '../../src/simulator/world/world.ts';

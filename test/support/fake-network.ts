@@ -6,7 +6,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { isIP } from 'node:net';
 import type { TestContext } from 'node:test';
 import timers from 'node:timers/promises';
-import { SEND_BUFFER_BYTES } from '../../src/io/udp/udp-socket.ts';
+import { SEND_BUFFER_BYTES } from '../../src/io/udp/open-socket.ts';
 import { type TimerEntry, TimerQueue } from '../../src/simulator/world/timer-queue.ts';
 
 const LATENCY_MS = 1;

@@ -33,6 +33,7 @@ import { chunkReader } from './file-chunks.ts';
 import { journalFormat } from './journal-format.ts';
 import { JsonStateFile } from './json-state-file.ts';
 import { createInodeCheck, type InodeCheck, OwnFile } from './own-files.ts';
+import { readStateOnDisk } from './read-state.ts';
 import {
   type FileSystem,
   StateDirectory,
@@ -40,7 +41,6 @@ import {
   withFileErrors,
   withOpenFile,
 } from './state-directory.ts';
-import { readStateOnDisk } from './state-on-disk.ts';
 
 /** How much filler is added at a time. Writing it takes a millisecond or two. */
 const FILLER_BYTES = 512 * 1_024;

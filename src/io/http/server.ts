@@ -17,7 +17,7 @@ import type { ReplicatedValue } from '../../replicated-value.ts';
 import { describeError, errorCodeOf, Failure } from '../cli/failure.ts';
 import { type Address, formatAddress } from '../cluster.ts';
 import type { Turns } from '../turns.ts';
-import { describeDeniedPort } from '../udp/udp-socket.ts';
+import { describeDeniedPort } from '../udp/open-socket.ts';
 import { authenticateRequest, checkRequest, findRoute, formatAllowHeader } from './admission.ts';
 import type { RequestBody } from './body.ts';
 import { ConnectionLimit } from './connection-limit.ts';

@@ -20,7 +20,7 @@ import {
   formatAddress,
   isLoopback,
 } from '../cluster.ts';
-import { familyOf } from './udp-socket.ts';
+import { familyOf } from './open-socket.ts';
 
 /** Resolves a host to all its IP addresses, the preferred one first. Throws if it has none. */
 export type Lookup = (host: string) => Promise<readonly string[]>;

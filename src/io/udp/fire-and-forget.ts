@@ -11,7 +11,7 @@ import { type Address, formatAddress } from '../cluster.ts';
 import { createEnvelope } from './encrypted-envelope.ts';
 import type { Envelope } from './envelope.ts';
 import { hintForNoAnswer } from './no-answer.ts';
-import { openSocket } from './udp-socket.ts';
+import { openSocket } from './open-socket.ts';
 
 /** The handshake timeout. A running server responds immediately. */
 const HANDSHAKE_TIMEOUT_MS = 2_000;

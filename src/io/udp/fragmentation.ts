@@ -14,7 +14,7 @@
  * Clients that wait for replies use the same protocol. A server sends fragments to a client only if
  * that client has sent it a fragment or a probe.
  */
-import type { OnSendError } from './udp-socket.ts';
+import type { OnSendError } from './open-socket.ts';
 
 /** The 1,280-byte MTU that IPv6 guarantees, minus room for IP and UDP headers, and the seal. */
 export const SAFE_DATAGRAM_BYTES = 1_100;

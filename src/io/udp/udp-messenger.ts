@@ -48,9 +48,9 @@ import { waitAtMost } from '../wait-at-most.ts';
 import { type Lookup, type LookupReport, systemLookup } from './address-book.ts';
 import { createEnvelope, isSealed, WRONG_KEY_REASON } from './encrypted-envelope.ts';
 import type { MemberTracker } from './member-tracker.ts';
+import { familyOf, type OnSendError } from './open-socket.ts';
 import type { PeerCheck } from './peer-check.ts';
 import { RejectionStreaks } from './rejection-streaks.ts';
-import { familyOf, type OnSendError } from './udp-socket.ts';
 import { type Arrival, type TransportListener, UdpTransport } from './udp-transport.ts';
 
 /** The replica to which messages are delivered. */

@@ -21,7 +21,7 @@ import {
   familyOf,
   type OnSendError,
   openSocket,
-} from './udp-socket.ts';
+} from './open-socket.ts';
 
 /** A received datagram and its sender. */
 export interface Arrival {

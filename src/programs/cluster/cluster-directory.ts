@@ -11,7 +11,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Cluster } from '../../io/cluster.ts';
-import { readStateOnDisk } from '../../io/disk/state-on-disk.ts';
+import { readStateOnDisk } from '../../io/disk/read-state.ts';
 import { LOOPBACK, type Ports } from '../../io/processes/free-port.ts';
 import type { ServerState } from '../../state.ts';
 import type { TraceEvent } from '../../trace/events.ts';

@@ -11,8 +11,8 @@
 import type { Socket } from 'node:dgram';
 import type { Uid } from '../../composable-paxos.ts';
 import { LOOPBACK, type Ports } from '../../io/processes/free-port.ts';
+import { openSocket } from '../../io/udp/open-socket.ts';
 import type { NetworkFaults } from '../../io/udp/udp-messenger.ts';
-import { openSocket } from '../../io/udp/udp-socket.ts';
 import type { Random } from '../../simulator/world/random.ts';
 
 /** One direction of a connection between two servers. */

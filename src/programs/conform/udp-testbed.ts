@@ -17,7 +17,7 @@ import { setImmediate as nextImmediate } from 'node:timers/promises';
 import type { Uid } from '../../composable-paxos.ts';
 import { removeTree } from '../../io/cli/remove-tree.ts';
 import { freePort, LOOPBACK } from '../../io/processes/free-port.ts';
-import { openSocket } from '../../io/udp/udp-socket.ts';
+import { openSocket } from '../../io/udp/open-socket.ts';
 import {
   MAX_DATAGRAMS,
   type Ping,

@@ -5,7 +5,7 @@ import { Failure, printFatalError } from '../../io/cli/failure.ts';
 import { runProgram } from '../../io/cli/program.ts';
 import { resolveStateDirectory } from '../../io/disk/directories.ts';
 import { lockFiles } from '../../io/disk/file-lock.ts';
-import { describeBindError, openSocket } from '../../io/udp/udp-socket.ts';
+import { describeBindError, openSocket } from '../../io/udp/open-socket.ts';
 import { LogReplica } from '../../learn/textbook/log-replica.ts';
 import { LogServer } from '../../learn/textbook/textbook-log.ts';
 import { LogFile } from './log-file.ts';

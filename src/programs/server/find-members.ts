@@ -2,8 +2,8 @@
 
 import { describeError, Failure } from '../../io/cli/failure.ts';
 import { type Address, addressOf, parseAddress } from '../../io/cluster.ts';
+import { readStateOnDisk } from '../../io/disk/read-state.ts';
 import type { StateFile } from '../../io/disk/state-directory.ts';
-import { readStateOnDisk } from '../../io/disk/state-on-disk.ts';
 import type { ClusterMembers } from '../../io/host/host.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
 import type { ServerState } from '../../state.ts';

@@ -17,7 +17,7 @@ import { isConflictResolved } from '../../../src/io/disk/changed-files.ts';
 import { JournalFile } from '../../../src/io/disk/journal-file.ts';
 import { journalFormat } from '../../../src/io/disk/journal-format.ts';
 import { JsonStateFile, withChecksum } from '../../../src/io/disk/json-state-file.ts';
-import { readStateOnDisk } from '../../../src/io/disk/state-on-disk.ts';
+import { readStateOnDisk } from '../../../src/io/disk/read-state.ts';
 import type { Host, ReplicaOptions, RunningServer } from '../../../src/io/host/host.ts';
 import { openReplica } from '../../../src/io/host/open-replica.ts';
 import type { ServerWarning } from '../../../src/io/host/warnings.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
-import { readStateOnDisk } from '../../../src/io/disk/state-on-disk.ts';
+import { readStateOnDisk } from '../../../src/io/disk/read-state.ts';
 import type { ServerState } from '../../../src/state.ts';
 import { TEST_TIMEOUT_MS, temporaryDirectory } from '../../support/processes.ts';
 

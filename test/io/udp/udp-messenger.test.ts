@@ -13,13 +13,13 @@ import { createEnvelope } from '../../../src/io/udp/encrypted-envelope.ts';
 import { createSharedKey, NO_AUTHENTICATION } from '../../../src/io/udp/envelope.ts';
 import { Fragmenter, SAFE_DATAGRAM_BYTES } from '../../../src/io/udp/fragmentation.ts';
 import { MemberTracker } from '../../../src/io/udp/member-tracker.ts';
+import { openSocket, SEND_BUFFER_BYTES } from '../../../src/io/udp/open-socket.ts';
 import {
   isShortEnough,
   type MessengerOptions,
   type NetworkFaults,
   UdpMessenger,
 } from '../../../src/io/udp/udp-messenger.ts';
-import { openSocket, SEND_BUFFER_BYTES } from '../../../src/io/udp/udp-socket.ts';
 import { UdpTransport } from '../../../src/io/udp/udp-transport.ts';
 import { provisionalRefusal } from '../../../src/layers/clients/messages.ts';
 import type { PeerMessage, Reply } from '../../../src/messages.ts';

@@ -10,7 +10,7 @@ import type { Uid } from '../../../src/composable-paxos.ts';
 import { MAX_VALUE_BYTES } from '../../../src/fields.ts';
 import { UsageError } from '../../../src/io/cli/failure.ts';
 import { LOOPBACK } from '../../../src/io/processes/free-port.ts';
-import { openSocket } from '../../../src/io/udp/udp-socket.ts';
+import { openSocket } from '../../../src/io/udp/open-socket.ts';
 import type { Reply } from '../../../src/messages.ts';
 import {
   formatClientReply,

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
-import { openSocket } from '../../../src/io/udp/udp-socket.ts';
+import { openSocket } from '../../../src/io/udp/open-socket.ts';
 import { FIRST_RETRY_DELAY_MS } from '../../../src/layers/clients/session.ts';
 import {
   assertPrints,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { JournalFile } from '../../../src/io/disk/journal-file.ts';
-import { readStateOnDisk } from '../../../src/io/disk/state-on-disk.ts';
+import { readStateOnDisk } from '../../../src/io/disk/read-state.ts';
 import { checkTraces } from '../../../src/programs/check/traces.ts';
 import type { ServerState } from '../../../src/state.ts';
 import { mergeTraces } from '../../../src/trace/checker/merge.ts';

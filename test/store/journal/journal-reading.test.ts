@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
 import { suite, test } from 'node:test';
 import { JournalFile } from '../../../src/io/disk/journal-file.ts';
+import { readStateOnDisk } from '../../../src/io/disk/read-state.ts';
 import type { FileSystem } from '../../../src/io/disk/state-directory.ts';
-import { readStateOnDisk } from '../../../src/io/disk/state-on-disk.ts';
 import { type ServerState, stateAfterDiskLoss } from '../../../src/state.ts';
 import { Journal, readUpToGap } from '../../../src/store/journal/journal.ts';
 import {
