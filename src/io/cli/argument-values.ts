@@ -56,9 +56,9 @@ const PATH_PLACEHOLDER = /<(?:file|files|dir|traces|chapters)(?:\.\.\.)?>/i;
 const PROGRAM_PLACEHOLDER = /<PROGRAM>/;
 /**
  * Matches the options whose values are user data, in which whitespace and dashes are significant:
- * the keys of the key-value store, and the name of the lock that the client's `--hold` acquires.
+ * values, the keys of the key-value store, and the name of the lock that the client's `--hold` acquires.
  */
-export const VERBATIM_OPTION = /<KEY>|--hold /;
+export const VERBATIM_OPTION = /<KEY>|<VALUE|--hold /;
 
 /** Resolves the paths and trims the other values of a parsed command. Returns its operands. */
 export function normalizeValues(command: Command): readonly string[] {

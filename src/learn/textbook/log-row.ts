@@ -14,19 +14,25 @@ export function formatValue(command: Command): string {
   return shorten(printable(clientValue(command)), MAX_VALUE_COLUMNS);
 }
 
-/** Formats the end of the log. If the row is too long, applied slots are left out first. */
-export function formatRow({ log, clients }: LogReplica, columns: number): string {
+/** Formats the slots from `first` to `last`, one by one. */
+export function formatSlots({ log, clients }: LogReplica, first: Slot, last: Slot): string[] {
   const { acceptor, learner } = log;
-  const formatCell = (slot: Slot) => {
+  return Array.from({ length: last - first + 1 }, (_, index) => {
+    const slot = first + index;
     const command = learner.chosen.get(slot) ?? acceptor.entries[slot]?.proposalValue;
     if (command === undefined) return `${slot}:_`;
     const isRetry = (clients.executed.get(command) ?? slot) < slot;
     const value = isRetry ? `(${formatValue(command)})` : formatValue(command);
     return `${slot}:${value}${learner.chosen.has(slot) ? '★' : ''}`;
-  };
+  });
+}
+
+/** Formats the end of the log. If the row is too long, applied slots are left out first. */
+export function formatRow(replica: LogReplica, columns: number): string {
+  const { acceptor, learner } = replica.log;
   const lastSlot = Number(Object.keys(acceptor.entries).at(-1) ?? 0); // integer keys are sorted
   let slot = Math.max(1, learner.commitIndex - Math.ceil(columns / MIN_CELL_COLUMNS));
-  const cells = Array.from({ length: lastSlot - slot + 1 }, (_, index) => formatCell(slot + index));
+  const cells = formatSlots(replica, slot, lastSlot);
   const join = () => [...(slot > 1 ? ['…'] : []), ...cells].join(' ');
   for (; slot <= learner.commitIndex && columnsOf(join()) > columns; slot += 1) cells.shift();
   return shorten(join(), columns) || 'empty';

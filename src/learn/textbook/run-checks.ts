@@ -6,7 +6,15 @@ import type { LogReplica } from './log-replica.ts';
 import { type Command, NO_OP, type Slot } from './textbook-log.ts';
 
 /** A property of the log does not hold. Any other error is a crash of the code. */
-export class Harm extends Error {}
+export class Harm extends Error {
+  /** The slot at which to look. */
+  readonly slot: Slot;
+
+  constructor(slot: Slot, message: string) {
+    super(message);
+    this.slot = slot;
+  }
+}
 
 const quote = (command: Command) => (command === NO_OP ? 'a no-op' : `"${clientValue(command)}"`);
 
@@ -37,36 +45,48 @@ export class RunChecks {
     this.#learnedCounts.set(replica, learner.chosen.size);
     for (const [slot, command] of learner.chosen) {
       if (this.ledger.valuesIn(slot).includes(command)) continue;
-      throw new Harm(`${uid} learns ${quote(command)} in slot ${slot}, where it is not chosen.`);
+      throw new Harm(
+        slot,
+        `${uid} learns ${quote(command)} in slot ${slot}, where it is not chosen.`,
+      );
     }
     const effects = this.#effects.entries();
     for (const [command, slot] of replica.clients.executed) {
-      const [expected, expectedSlot] = effects.next().value ?? [];
-      if (command !== expected) throw new Harm(`${uid} applies ${quote(command)} out of turn.`);
-      if (slot !== expectedSlot) throw new Harm(`${uid} applies ${quote(command)} twice.`);
+      const [expected, expectedSlot = this.#prefixLength + 1] = effects.next().value ?? [];
+      if (command !== expected)
+        throw new Harm(expectedSlot, `${uid} applies ${quote(command)} out of turn.`);
+      if (slot !== expectedSlot)
+        throw new Harm(expectedSlot, `${uid} applies ${quote(command)} twice.`);
     }
   }
 
   /** Checks that a confirmed value has taken effect, in the slot that the answer names. */
   checkOutcome(value: string, outcome: Outcome): void {
-    if (outcome.outcome !== 'answered') throw new Harm(`"${value}" fails: ${outcome.lastWord}.`);
     this.#checkDecisions();
+    const end = this.#prefixLength + 1;
+    if (outcome.outcome !== 'answered')
+      throw new Harm(end, `"${value}" fails: ${outcome.lastWord}.`);
     const { reply, server } = outcome;
     const slot = this.#effects.get(`${reply.requestId} ${value}`);
     if (reply.type !== 'chosen' || reply.instanceNumber !== slot) {
-      throw new Harm(`${server} confirms "${value}" for a slot in which it does not take effect.`);
+      throw new Harm(
+        slot ?? end,
+        `${server} confirms "${value}" for a slot in which it does not take effect.`,
+      );
     }
     this.isAnswered.set(value, true);
   }
 
   /** Checks that after the faults every client has its answer, and every server every command. */
   checkEnd(replicas: readonly LogReplica[]): void {
-    const stuck = (what: string) => new Harm(`The log is stuck after the faults: ${what}.`);
+    const stuck = (slot: Slot, what: string) =>
+      new Harm(slot, `After the faults, the log is stuck at slot ${slot}: ${what}.`);
     for (const [value, isAnswered] of this.isAnswered) {
-      if (!isAnswered) throw stuck(`"${value}" gets no answer`);
+      if (!isAnswered) throw stuck(this.#prefixLength + 1, `"${value}" gets no answer`);
     }
     const laggard = replicas.find(({ clients }) => clients.executed.size < this.#effects.size);
-    if (laggard !== undefined) throw stuck(`${laggard.log.uid} does not catch up`);
+    if (laggard === undefined) return;
+    throw stuck(laggard.log.learner.commitIndex + 1, `${laggard.log.uid} does not catch up`);
   }
 
   #checkDecisions(): void {
@@ -74,10 +94,10 @@ export class RunChecks {
     for (const { slot, value } of ledger.decisions.slice(this.#decisionCount)) {
       const values = ledger.valuesIn(slot).map(quote);
       if (values.length > 1) {
-        throw new Harm(`Two values are chosen in slot ${slot}: ${values.join(' and ')}.`);
+        throw new Harm(slot, `Two values are chosen in slot ${slot}: ${values.join(' and ')}.`);
       }
       if (value !== NO_OP && !this.isAnswered.has(clientValue(value))) {
-        throw new Harm(`${quote(value)} is chosen, but no client has sent it.`);
+        throw new Harm(slot, `${quote(value)} is chosen, but no client has sent it.`);
       }
     }
     this.#decisionCount = ledger.decisions.length;

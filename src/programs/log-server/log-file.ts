@@ -14,6 +14,8 @@ import { checkVersion } from '../../validation/format-version.ts';
 export class LogFile {
   /** The saves of earlier runs, in order. */
   readonly saves: readonly SavedState[];
+  /** What was dropped from the end of the file; empty if nothing was. */
+  readonly tornText: string;
   readonly #file: number;
 
   /** Opens or creates the file. Throws a `Failure` if it is damaged, or another server's. */
@@ -21,18 +23,20 @@ export class LogFile {
     const path = join(directory, `${uid}.textbook.ndjson`);
     const header = JSON.stringify({ version: 1, format: 'textbook log', uid, uids });
     try {
+      const text = fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '';
+      const isNew = header.startsWith(text); // a crash may have left a part of the first line
+      const [first = '', ...lines] = (isNew ? header : text).split(/\r?\n/);
+      checkVersion(parseJson(first)?.version);
+      if (first !== header) throw new Error(`it is not the log of ${uid} in this cluster`);
       // A power cut may have torn the last line. No message depends on it, so it is dropped.
-      const bytes = fs.existsSync(path) ? fs.readFileSync(path) : Buffer.of();
-      const whole = bytes.subarray(0, bytes.lastIndexOf('\n') + 1);
-      const [first = header, ...lines] = String(whole).split('\n').slice(0, -1);
-      checkVersion(JSON.parse(first).version);
-      if (first !== header) throw new Error(`it belongs to another server or cluster: ${first}`);
+      this.tornText = parseJson(lines.at(-1)) === undefined ? (lines.pop() ?? '') : '';
       this.saves = lines.map((line, index) => parseLine(line, index + 2, uids));
 
-      if (whole.length < bytes.length) fs.truncateSync(path, whole.length);
+      const kept = isNew ? '' : text.slice(0, text.length - this.tornText.length);
+      if (kept !== text) fs.truncateSync(path, Buffer.byteLength(kept));
       this.#file = fs.openSync(path, 'a', 0o600);
       // Sync in any case: the last run may have been killed between a write and its fsync.
-      this.#append(whole.length === 0 ? `${header}\n` : '');
+      this.#append((isNew ? header : '') + (kept.endsWith('\n') ? '' : '\n'));
       const parent = openDirectory(directory, fs, process.platform);
       syncDirectory(parent, fs, process.platform);
       fs.closeSync(parent);
@@ -57,12 +61,19 @@ export class LogFile {
 }
 
 function parseLine(line: string, lineNumber: number, uids: readonly Uid[]): SavedState {
-  try {
-    const save: unknown = JSON.parse(line);
-    if (!isSavedLine(save, uids)) throw new Error('it is not a save');
-    return { ...save, entries: Object.fromEntries(save.entries.map((one) => [one.slot, one])) };
-  } catch (cause) {
+  const save: unknown = parseJson(line);
+  if (!isSavedLine(save, uids)) {
     const advice = 'leave this server stopped, or start all servers with a new --state-dir';
-    throw new Error(`line ${lineNumber} is damaged: ${advice}`, { cause });
+    throw new Error(`line ${lineNumber} is damaged: ${advice}`);
+  }
+  return { ...save, entries: Object.fromEntries(save.entries.map((one) => [one.slot, one])) };
+}
+
+/** Returns undefined if the line is not JSON. */
+function parseJson(line = ''): { readonly version?: unknown } | null | undefined {
+  try {
+    return JSON.parse(line);
+  } catch {
+    return undefined;
   }
 }

@@ -29,7 +29,7 @@ export function readLogOptions(args: readonly string[]) {
     .description('One server of the textbook log. Start each in a terminal of its own.')
     .argument('<uid>', 'which server this is, like A')
     .option('--cluster <FILE>', 'JSON like {"A": "127.0.0.1:1234", …}; replaces config.ts')
-    .option('--state-dir <DIR>', 'where the log is kept', DEFAULT_STATE_DIR)
+    .option('--state-dir <DIR>', 'where the log is kept', `${DEFAULT_STATE_DIR}/textbook`)
     .option('--delay <MIN-MAX>', 'delay datagrams to peers, in milliseconds', '0-0')
     .option('--drop <P>', 'drop a datagram to a peer with this probability', '0')
     .option('--lose <SLOT...>', 'drop every accept for these slots; 7:B means only those to B')

@@ -58,7 +58,7 @@ export class LogTerminal {
       .map(({ slot, proposalValue }) => `${slot}:${formatValue(proposalValue)}`);
     const gaps = open.flatMap(({ slot, proposalValue }) => (proposalValue === NO_OP ? slot : []));
     if (adopted.length > 0) this.print('adopt', `the promises report ${adopted.join(' ')}`);
-    if (gaps.length > 0) this.print('no-op', `they report no command in slots ${gaps.join(' ')}`);
+    if (gaps.length > 0) this.print('no-op', `I fill the gaps in slots ${gaps.join(' ')}`);
   }
 
   #prefix(topic: string): string {

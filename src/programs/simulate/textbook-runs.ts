@@ -2,11 +2,15 @@
 import { performance } from 'node:perf_hooks';
 import { rewriteCommandsForNpx } from '../../io/cli/invocation.ts';
 import { printProse } from '../../io/cli/print-prose.ts';
-import { formatRow, ROW_LEGEND } from '../../learn/textbook/log-row.ts';
+import { formatSlots, ROW_LEGEND } from '../../learn/textbook/log-row.ts';
 import { RandomRun } from '../../learn/textbook/random-run.ts';
 import { Harm } from '../../learn/textbook/run-checks.ts';
+import type { Slot } from '../../learn/textbook/textbook-log.ts';
+import { formatTable } from '../print-table.ts';
 import type { Options } from './options.ts';
 import { Progress } from './progress.ts';
+
+const NEIGHBOUR_SLOTS = 2;
 
 /** Runs all seeds. At the first harm, prints its seed and the logs, and returns false. */
 export function simulateTextbook(options: Options): boolean {
@@ -25,7 +29,7 @@ export function simulateTextbook(options: Options): boolean {
       const command = `npm run simulate -- --textbook --seed ${seed} --servers ${servers}`;
       console.log(`Seed ${seed} fails. To repeat it:\n  ${rewriteCommandsForNpx(command)}`);
       if (!(error instanceof Harm)) throw error;
-      printLogs(run);
+      printLogs(run, error.slot);
       printProse(`✗ ${error.message}`);
       return false;
     }
@@ -39,10 +43,12 @@ export function simulateTextbook(options: Options): boolean {
   return true;
 }
 
-/** Prints each server's whole log, because the slot at fault may be any. */
-function printLogs({ replicas }: RandomRun): void {
+/** Prints the part of each server's log around a slot. */
+function printLogs({ replicas }: RandomRun, slot: Slot): void {
+  const first = Math.max(1, slot - NEIGHBOUR_SLOTS);
+  const rows = [...replicas].map(([uid, replica]) => {
+    return [uid, ...formatSlots(replica, first, slot + NEIGHBOUR_SLOTS)];
+  });
   printProse(`The logs (${ROW_LEGEND}):`);
-  for (const [uid, replica] of replicas) {
-    printProse(`${uid}  ${formatRow(replica, Number.POSITIVE_INFINITY)}`);
-  }
+  for (const line of formatTable(rows)) console.log(line);
 }

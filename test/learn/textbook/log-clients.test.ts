@@ -6,7 +6,7 @@ import { encodedBytes } from '../../../src/fields.ts';
 import { MAX_SLOTS, MAX_VALUE_BYTES, WINDOW } from '../../../src/learn/textbook/log-clients.ts';
 import { LogReplica } from '../../../src/learn/textbook/log-replica.ts';
 import { formatRow } from '../../../src/learn/textbook/log-row.ts';
-import { LogServer, type Message } from '../../../src/learn/textbook/textbook-log.ts';
+import { type Entry, LogServer, type Message } from '../../../src/learn/textbook/textbook-log.ts';
 import type { Reply } from '../../../src/messages.ts';
 
 const ID = { number: 1, uid: 'A' };
@@ -29,10 +29,9 @@ function createServer() {
     replica,
     replies,
     events,
-    lead() {
+    lead(entries: Entry[] = []) {
       log.campaign();
-      for (const uid of 'AB')
-        replica.receive(uid, { type: 'promise', proposalId: ID, entries: [] });
+      for (const uid of 'AB') replica.receive(uid, { type: 'promise', proposalId: ID, entries });
     },
     request(number: number, value = 'plum') {
       const requestId = `0123456789abcdef-1-${number}`;
@@ -64,6 +63,14 @@ test('a retry takes no second slot, and gets the first answer again', () => {
   assert.equal(log.nextSlot, 2);
   const answer = { type: 'chosen', requestId: '0123456789abcdef-1-1', instanceNumber: 1 };
   assert.deepEqual(replies, [answer, answer]);
+});
+
+test('the retry of a command that a new leader has adopted takes no second slot', () => {
+  const { log, lead, request, acceptAtB, replies } = createServer();
+  lead([{ slot: 1, proposalId: ID, proposalValue: '0123456789abcdef-1-1 plum' }]);
+  request(1);
+  acceptAtB(1);
+  assert.deepEqual([log.nextSlot, replies.map(({ type }) => type)], [2, ['chosen']]);
 });
 
 test('a command that two leaders have put into the log takes effect in its first slot', () => {

@@ -41,9 +41,26 @@ test('a torn last line is dropped, and the next save follows the whole lines', (
   assert.deepEqual(open().saves, [...before, save]);
 });
 
+test('a file that an editor has saved with CRLF, and no last newline, keeps all saves', (t) => {
+  const { path, open } = copyStored(t);
+  const before = open().saves;
+  writeFileSync(path, readFileSync(path, 'utf8').trimEnd().replaceAll('\n', '\r\n'));
+  const save = { promisedId: { number: 3, uid: 'B' }, entries: {} };
+  open().save(save);
+  assert.deepEqual(open().saves, [...before, save]);
+});
+
+test('a file without a whole line is new only if it begins like a log', (t) => {
+  const { path, open } = copyStored(t);
+  writeFileSync(path, Buffer.alloc(100));
+  assert.throws(() => open(), /is not the log of/);
+  writeFileSync(path, '{"version":1,"form');
+  assert.deepEqual([open().saves, open().saves], [[], []]);
+});
+
 test('the file of another server or cluster is refused', (t) => {
-  assert.throws(() => copyStored(t, 'B').open(), /another server or cluster/);
-  assert.throws(() => copyStored(t).open(['A', 'B']), /another server or cluster/);
+  assert.throws(() => copyStored(t, 'B').open(), /is not the log of/);
+  assert.throws(() => copyStored(t).open(['A', 'B']), /is not the log of/);
 });
 
 for (const [from, to, error] of [

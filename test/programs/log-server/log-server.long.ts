@@ -87,7 +87,9 @@ suite('The log server', { concurrency: 3 }, () => {
     await Promise.all(servers.map(({ exited }) => exited));
     await Promise.all(startAll().map((server) => server.waitForOutput(/ 400:\S+★\n/)));
     assertRefused(await client(cluster, 'A', 'plum', ...PATIENT), /all 400 slots are used/);
-    assertRefused(await client(cluster, 'A', '--read', ...PATIENT), /I only take writes/);
+    for (const flag of ['--read', '--status']) {
+      assertRefused(await client(cluster, 'A', flag, ...PATIENT), /I only take writes/);
+    }
   });
 
   test('refuses an invalid --lose, and a host beyond loopback', async (t) => {
