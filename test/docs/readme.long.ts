@@ -18,6 +18,8 @@ import { STORY_NAMES } from '../support/diagram-inputs.ts';
 import { projectUrl } from '../support/project.ts';
 
 const TERMINAL_LINE = /^[0-9]{2}:[0-9]{2}\.[0-9]{3} [A-Z] /;
+/** The lines of the textbook log's server, which `log-server.long.ts` checks. */
+const LOG_SERVER_LINE = /^\S+ [A-Z] (?:role|log|adopt|no-op) /;
 
 /** Normalizes a terminal line by masking times, values, server names and numbers. */
 function normalizeLine(line: string): string {
@@ -70,7 +72,8 @@ test('every line of server output shown in the book matches a line that servers 
   const unchanged = LISTINGS.filter((listing) => !BREAK_IT_LISTINGS.includes(listing));
   const shown = unchanged.flatMap(({ text }) => text.split('\n'));
   const unknown = shown.filter((line) => {
-    return TERMINAL_LINE.test(line) && !knownLines.has(normalizeLine(line));
+    const isOfReplica = TERMINAL_LINE.test(line) && !LOG_SERVER_LINE.test(line);
+    return isOfReplica && !knownLines.has(normalizeLine(line));
   });
   assert.deepEqual(unknown, []);
 });
