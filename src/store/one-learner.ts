@@ -31,6 +31,7 @@ import {
   type Uid,
 } from '../composable-paxos.ts';
 import type { Leases } from '../contracts.ts';
+import type {} from '../heartbeat-strategy.ts'; // declares the message `heartbeat`
 import { noteSender } from '../layers/clients/status.ts';
 import type { Accepted, PeerMessage } from '../messages.ts';
 import type { Constructor, ReplicatedValue } from '../replicated-value.ts';
