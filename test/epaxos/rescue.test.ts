@@ -330,7 +330,7 @@ suite('Rescue from EPaxos disks', () => {
       [{ uid: undefined, members: undefined }, /no server name \(uid\) and no list .*members/],
       [{ uid: undefined }, /has no server name \(uid\)\n$/],
       [{ members: 3 }, /has no list of server names \(members\)\n$/],
-      [{ uid: 'x' }, /invalid uid: .* got "x"/],
+      [{ uid: 'x' }, /invalid server name "x": expected a capital letter/],
       [{ instanceNumber: undefined }, /instanceNumber/],
     ] as const) {
       writeFileSync(path, JSON.stringify({ ...state, ...change }));
