@@ -71,11 +71,11 @@ longTest(
   'a snapshot keeps the revision, and refuses a rollback to an earlier version',
   async (t) => {
     const { start } = await prepareNodes(t, 'A');
-    let applyCount = 0;
+    const commands: unknown[] = [];
     const machine: typeof COUNTER = {
       ...FIXED,
       apply: (...args) => {
-        applyCount += 1;
+        commands.push(args[1]);
         return FIXED.apply(...args);
       },
     };
@@ -86,8 +86,9 @@ longTest(
     for (let count = 0; count < 2_200; count += 1) await node.read(PATIENT);
     await node.close();
     await assertFails(start('A', COUNTER), 'OTHER_MACHINE', /command of version 2/);
+    assert.ok(commands.splice(0).includes(1));
     assert.deepEqual((await start('A', machine)).readStale(), before);
-    assert.equal(applyCount, 1, 'the command was replayed, so no snapshot has absorbed it');
+    assert.ok(!commands.includes(1), 'the command was replayed, so no snapshot has absorbed it');
   },
 );
 
