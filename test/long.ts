@@ -8,9 +8,10 @@ import { parseTestArguments } from './tools/select-tests.ts';
 import { bundlePath, transpile } from './tools/transpile.ts';
 
 /** These take longest. They start first, so that no core is idle while the last of them ends. */
-const FIRST = /\/(?:site|package|injected-bugs|commands|help-examples|own-change|chaos)\.long/;
+const FIRST =
+  /\/(?:site|simulation|injected-bugs|progress|own-change|package|commands|chaos)\.long/;
 /** These sweeps run only in the weekly workflow, or if the command line names them. */
-const WEEKLY = /\/(?:bench|chaos|mutants)\.long/;
+const WEEKLY = /\/(?:bench|outage|chaos|mutants|type-check-alone)\.long/;
 
 await runProgram(async (args) => {
   const selection = parseTestArguments('.long.ts', args);
