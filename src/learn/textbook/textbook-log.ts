@@ -248,9 +248,12 @@ export class LogLearner {
 
   /** Learns as a leader does: by counting, with an ordinary `Learner` for each slot. */
   receiveAccepted(from: Uid, message: Accepted): void {
+    if (this.chosen.has(message.slot)) return;
     const learner = this.#learners.get(message.slot) ?? new Learner(this.#quorum);
     this.#learners.set(message.slot, learner);
-    if (learner.receiveAccepted(from, message)) this.#learn(message);
+    if (!learner.receiveAccepted(from, message)) return;
+    this.#learners.delete(message.slot);
+    this.#learn(message);
   }
 
   /** Records a chosen command. It waits behind a gap, until the gap is closed. */

@@ -8,6 +8,8 @@ import { median } from './report.ts';
 const VALUES = 40;
 const DELAY_MS = 50;
 const ROUNDS = 3;
+/** A short run may or may not include a garbage collection, so the median needs more rounds. */
+const ROUNDS_IN_MEMORY = 9;
 const COMMAND_COUNTS = [1_000, 10_000, 100_000];
 
 const SUBJECTS = [
@@ -40,7 +42,7 @@ export async function* benchTextbook(directory: string): AsyncGenerator<string> 
 
   timeCommands(Math.max(...COMMAND_COUNTS)); // lets the compiler optimise the code first
   const costs = COMMAND_COUNTS.map((count) => {
-    const ms = median(Array.from({ length: ROUNDS }, () => timeCommands(count)));
+    const ms = median(Array.from({ length: ROUNDS_IN_MEMORY }, () => timeCommands(count)));
     return [count.toLocaleString('en'), ms.toFixed(1)];
   });
   yield '\nThree servers of the textbook log in one process, without network and disk:';
