@@ -152,6 +152,16 @@ export function splitAddress(formatted: string): Address {
   return { host, port: Number(formatted.slice(colon + 1)) };
 }
 
+/** Returns the known addresses in a validated list of members. */
+export function addressesOf(members: Readonly<Record<Uid, { address: string | null }>>): Cluster {
+  const entries = Object.entries(members).flatMap(([uid, { address }]) => {
+    if (address === null) return [];
+    const { host, port } = splitAddress(address);
+    return [[uid, { host: canonicalHost(host), port }] as const];
+  });
+  return new Map(entries);
+}
+
 /** Returns an IP address in the canonical form that sockets report, or a name in lower case. */
 export function canonicalHost(host: string): string {
   const ipVersion = isIP(host);

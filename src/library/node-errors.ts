@@ -14,6 +14,7 @@ import { describeRepair, describeResolvedConflict } from '../io/disk/changed-fil
 import type { StateFile } from '../io/disk/state-directory.ts';
 import type { ReplicaOptions } from '../io/host/host.ts';
 import type { ServerWarning } from '../io/host/warnings.ts';
+import type { Outcome } from '../layers/clients/session.ts';
 import { WrongStorageError } from '../layers/lost-disk/storage-ids.ts';
 import type { Doubt } from '../layers/lost-disk/vouching.ts';
 import { MissingStateError } from '../state.ts';
@@ -186,6 +187,20 @@ export function explainTimeout(
     `the time is up. Either nodes have just failed, or ${uid} is catching up, or the nodes are ` +
     `overloaded: then ${remedy}${unheard}`
   );
+}
+
+/** Explains why a handover or a change of members, the `subject`, was not confirmed. */
+export function explainUnconfirmed(
+  subject: string,
+  result: Exclude<Outcome, { outcome: 'answered' }>,
+): NodeError {
+  const why = result.lastWord;
+  // A refusal binds only its node, for now, so an earlier copy of the request may still succeed.
+  if (result.outcome === 'refused' && !result.wasResent) {
+    return new NodeError('REFUSED', `${subject} was refused: ${why}`);
+  }
+  const message = `${subject} may or may not take effect, and is safe to repeat: ${why}`;
+  return new NodeError('OUTCOME_UNKNOWN', message);
 }
 
 /** Explains a problem that does not stop the node. Returns null if nobody needs to act. */

@@ -68,11 +68,6 @@ export class NodeHost implements Host {
     return this.options.uid;
   }
 
-  /** The names of all nodes, including this one. */
-  get uids(): readonly Uid[] {
-    return [...this.options.cluster.keys()];
-  }
-
   /**
    * Starts an instance of `Replica`, which must have `HeartbeatLeases`. Call it once. Resolves when
    * the replica runs, which needs no peer. Rejects with a `NodeError`, and leaves nothing open.

@@ -14,7 +14,7 @@ import {
 } from '../io/cluster.ts';
 import type { ReplicaOptions } from '../io/host/host.ts';
 import { createSharedKey } from '../io/udp/envelope.ts';
-import { isRecord } from '../validation/shapes.ts';
+import { isRecord, UID } from '../validation/shapes.ts';
 import type { NodeError, NodeOptions } from './layers/api.ts';
 import { checkOptionNames } from './layers/machine-definition.ts';
 import { explainError } from './node-errors.ts';
@@ -87,6 +87,12 @@ function parseUid(uid: unknown, cluster: Cluster): Uid {
   if (typeof uid === 'string' && cluster.has(normalizeUid(uid))) return normalizeUid(uid);
   const names = [...cluster.keys()].join(', ');
   throw invalid('the option uid', `one of the names in cluster (${names})`, uid);
+}
+
+/** Parses the argument of a call that names a node. Throws `INVALID_OPTIONS`. */
+export function parseNodeName(uid: unknown): Uid {
+  if (typeof uid === 'string' && UID.test(normalizeUid(uid))) return normalizeUid(uid);
+  throw explainError('INVALID_OPTIONS', invalid('the uid', 'a name like D or D2', uid));
 }
 
 function parseListen(listen: unknown): Address | null {

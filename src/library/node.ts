@@ -11,6 +11,7 @@ import type { Clock, Messenger } from '../environment.ts';
 import { isRequestId } from '../fields.ts';
 import { Alarm } from '../io/alarm.ts';
 import { type PoolResult, SessionPool } from '../io/client/session-pool.ts';
+import type { SessionRequest } from '../layers/clients/session.ts';
 import type { ClientMessage } from '../messages.ts';
 import { messengerWith } from '../store/messenger-with.ts';
 import { isRecord } from '../validation/shapes.ts';
@@ -41,9 +42,11 @@ import {
 import { RecentOutcomes } from './layers/recent-outcomes.ts';
 import { embeddedReplica, OWN_PROGRAM } from './layers/replica.ts';
 import { type BacklogPolicy, keepChanges, keepLatest, Subscribers } from './layers/subscribers.ts';
-import { describeMissingVote, explainTimeout } from './node-errors.ts';
+import { describeMissingVote, explainTimeout, explainUnconfirmed } from './node-errors.ts';
 import { NodeHost } from './node-host.ts';
 import { MachineWarnings } from './node-machine-warnings.ts';
+import { NodeNetwork } from './node-network.ts';
+import { parseNodeName } from './node-options.ts';
 import { shareSignal } from './node-signal.ts';
 import { isKnownAsStrict } from './node-strict-mode.ts';
 
@@ -102,6 +105,7 @@ export async function startNode(
     subscribe: (listener) => node.states.add(checkListener(listener)),
     status: () => node.status(),
     subscribeToStatus: (listener) => node.statuses.add(checkListener(listener)),
+    handOver: (uid, options) => node.handOver(uid, options),
     close: () => node.close(),
     stopped: node.stopped,
   };
@@ -128,6 +132,7 @@ class EmbeddedNode {
   readonly #checksMutation: boolean;
   readonly #warnings: MachineWarnings;
   readonly #clients: SessionPool;
+  readonly #network: NodeNetwork;
   /** The requests of open calls, once they have been sent. */
   readonly #sentRequests = new Set<RequestId>();
   readonly #outcomes = new RecentOutcomes((request) => this.#sentRequests.has(request));
@@ -156,13 +161,18 @@ class EmbeddedNode {
     this.#warnings = new MachineWarnings(warn);
     this.#warnings.checkInitial(options.machine.initial);
     this.#machine = { ...machine, onApplied: (step) => this.#warnings.checkStep(step) };
-    const { uid, uids } = this.#host;
+    const { uid } = this.#host;
     this.#clients = new SessionPool(
-      () => uids,
-      () => uid,
+      () => this.#replica.uids,
+      (mayMove) => (mayMove ? (this.#replica.master ?? uid) : uid),
       () => this.#replica.instanceNumber,
-      (_to, message) => this.#sendToReplica(message),
+      (to, message) => {
+        if (to === uid) this.#sendToReplica(message);
+        else this.#network.opened?.send(to, message);
+      },
     );
+    const { key } = this.#host.options.protection;
+    this.#network = new NodeNetwork(key, (from, reply) => this.#clients.receive(from, reply));
     this.stopped = new Promise((resolve) => {
       this.#onStopped = resolve;
     });
@@ -228,6 +238,11 @@ class EmbeddedNode {
     return this.#hasStopped ? OUT_OF_TOUCH : this.#replica.nodeStatus;
   }
 
+  async handOver(uid: unknown, options: CallOptions = {}): Promise<void> {
+    const to = parseNodeName(uid);
+    await this.#askMaster(`the handover to ${to}`, { type: 'transfer', to }, options);
+  }
+
   close(): Promise<void> {
     this.#closing ??= (async () => {
       const timeout = setTimeout(() => this.#clients.giveUp(), CLOSE_TIMEOUT_MS);
@@ -237,6 +252,28 @@ class EmbeddedNode {
       this.#markAsStopped(null); // no effect after a failure
     })();
     return this.#closing;
+  }
+
+  /**
+   * Sends a request that only the master handles, and follows redirects. It reads first, so that
+   * this node knows the latest members, and so that nothing is sent without a quorum.
+   */
+  async #askMaster(subject: string, request: SessionRequest, options: CallOptions): Promise<void> {
+    checkCallOptions(options, ['timeoutMs', 'signal']);
+    const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = options;
+    const deadlineMs = performance.now() + Math.min(timeoutMs, MAX_TIMEOUT_MS);
+    await this.read(options);
+    await this.#network.open(this.#host.options.cluster).catch((error) => {
+      throw new NodeError('UNAVAILABLE', `${subject} was not sent: ${messageOf(error)}`);
+    });
+    this.#throwIfStopped();
+    if (signal?.aborted) {
+      const message = `${subject} was not sent: the call was aborted`;
+      throw new NodeError('UNAVAILABLE', message, { cause: signal.reason });
+    }
+    const leftMs = Math.max(1, deadlineMs - performance.now());
+    const result = await this.#send(request, leftMs, /* mayMove */ true, signal);
+    if (result.outcome !== 'answered') throw explainUnconfirmed(subject, result);
   }
 
   /**
@@ -261,18 +298,10 @@ class EmbeddedNode {
     { timeoutMs = DEFAULT_TIMEOUT_MS, signal, requestId }: ProposeOptions,
   ): Promise<Call> {
     if (signal?.aborted) await nextTurn(); // a retry loop must not block the event loop
-    // A code that invites a retry would keep a caller's loop going forever.
-    if (this.#closing !== null || this.#failure !== null) {
-      const { why, cause } = this.#explain({}, this.#answeredCalls);
-      throw new NodeError('STOPPED', `the node takes no more calls: ${why}`, { cause });
-    }
+    this.#throwIfStopped();
     const request = { type: 'request', value, ...(requestId ? { requestId } : {}) } as const;
     const limitMs = Math.min(timeoutMs, MAX_TIMEOUT_MS);
-    const shared = signal && shareSignal(signal);
-    const call = this.#clients.sendRequest(request, limitMs, /* mayMove */ false, shared);
-    this.#openCalls.add(call);
-    const result = await call;
-    this.#openCalls.delete(call);
+    const result = await this.#send(request, limitMs, /* mayMove */ false, signal);
     let isSent = true;
     // Another call may be busy with the same request.
     if (result.requestId !== null && !this.#clients.isInFlight(result.requestId)) {
@@ -289,9 +318,31 @@ class EmbeddedNode {
     return { result, applied, isSent };
   }
 
+  /** A code that invites a retry would keep a caller's loop going forever. */
+  #throwIfStopped(): void {
+    if (this.#closing === null && this.#failure === null) return;
+    const { why, cause } = this.#explain({}, this.#answeredCalls);
+    throw new NodeError('STOPPED', `the node takes no more calls: ${why}`, { cause });
+  }
+
+  /** Sends a request as an open call, for which `close` waits. */
+  #send(
+    request: SessionRequest,
+    timeoutMs: number,
+    mayMove: boolean,
+    signal: CallOptions['signal'],
+  ): Promise<PoolResult> {
+    const shared = signal && shareSignal(signal);
+    const call = this.#clients.sendRequest(request, timeoutMs, mayMove, shared);
+    this.#openCalls.add(call);
+    void call.then(() => this.#openCalls.delete(call));
+    return call;
+  }
+
   /** Returns why a call got no answer. `answeredBefore` is `#answeredCalls` when it began. */
   #explain({ signal }: CallOptions, answeredBefore: number): { why: string; cause: unknown } {
-    const { uid, uids, latestWarning } = this.#host;
+    const { uid, latestWarning } = this.#host;
+    const { uids } = this.#replica;
     if (signal?.aborted) return { why: 'the call was aborted', cause: signal.reason };
     if (this.#failure !== null) return { why: this.#failure.message, cause: this.#failure };
     if (this.#closing !== null) return { why: `node ${uid} is closed`, cause: undefined };
@@ -312,7 +363,8 @@ class EmbeddedNode {
     this.#messenger = messenger;
     return messengerWith(messenger, {
       reply: (to, reply) => {
-        if (to === OWN_PROGRAM) this.#clients.receive(this.#host.uid, reply);
+        // A session must have finished sending before it gets the reply.
+        if (to === OWN_PROGRAM) queueMicrotask(() => this.#clients.receive(this.#host.uid, reply));
         else messenger.reply(to, reply);
       },
     });
@@ -327,6 +379,7 @@ class EmbeddedNode {
 
   #markAsStopped(failure: NodeError | null): void {
     this.#hasStopped = true;
+    this.#network.close();
     this.statuses.publish(OUT_OF_TOUCH);
     this.#onStopped(failure);
   }

@@ -14,7 +14,7 @@ import { decodeDatagram, encodeDatagram, isReply } from '../../trace/all-datagra
 import { ANY_UID } from '../../validation/shapes.ts';
 import { Alarm } from '../alarm.ts';
 import { Failure } from '../cli/failure.ts';
-import { type Address, type Cluster, canonicalHost, splitAddress } from '../cluster.ts';
+import { type Address, addressesOf, type Cluster } from '../cluster.ts';
 import { Throttle } from '../throttle.ts';
 import { type Lookup, systemLookup } from '../udp/address-book.ts';
 import type { Envelope } from '../udp/envelope.ts';
@@ -156,10 +156,13 @@ export class ClientNetwork {
   }
 
   #addMembers({ members }: MembersReply): void {
-    for (const [uid, { address }] of Object.entries(members)) {
-      if (address === null) continue;
-      const { host, port } = splitAddress(address);
-      this.#transport.addressBook.setAddress(uid, { host: canonicalHost(host), port });
+    this.setAddresses(addressesOf(members));
+  }
+
+  /** Adds or updates the addresses of these servers. */
+  setAddresses(cluster: Cluster): void {
+    for (const [uid, address] of cluster) {
+      this.#transport.addressBook.setAddress(uid, address);
       if (!this.uids.includes(uid)) this.uids.push(uid);
     }
     void this.#transport.openSockets();

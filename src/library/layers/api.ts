@@ -71,7 +71,7 @@ export interface NodeOptions<State, Command, Result> {
   readonly onWarning?: ((warning: NodeError) => void) | undefined;
 }
 
-/** The options of `read`. */
+/** The options of every call that waits for other nodes. */
 export interface CallOptions {
   /** How long to wait for a quorum of the nodes. The default is 10,000. */
   readonly timeoutMs?: number | undefined;
@@ -124,6 +124,8 @@ export interface RunningNode<State, Command, Result>
   status(): NodeStatus;
   /** Like `subscribe`, for the status, but with one call for each change. */
   subscribeToStatus(listener: Listener<NodeStatus>): () => void;
+  /** Makes the voter `uid` master, and resolves once it is. The old master keeps running. */
+  handOver(uid: string, options?: CallOptions): Promise<void>;
 }
 
 /** A subscriber's function. If it returns a promise, the next call waits until that has settled. */
@@ -165,6 +167,8 @@ export type NodeErrorCode =
   | 'UNAVAILABLE'
   /** The command may have taken effect, or may still do so. Retry with `requestId`. */
   | 'OUTCOME_UNKNOWN'
+  /** The nodes have refused a handover or a change of members. Nothing has changed. */
+  | 'REFUSED'
   /** The nodes no longer remember whether the command has taken effect. No retry can tell. */
   | 'REQUEST_EXPIRED'
   /** The node is closed or has failed, and sent nothing. An earlier attempt may take effect. */

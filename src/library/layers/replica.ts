@@ -24,6 +24,9 @@ const KEEP_LINKS = 1_000;
 /** The client address of a node's own program. No network address equals it. */
 export const OWN_PROGRAM = 'own program';
 
+/** The requests that a node takes from the network. Its peers send them as clients. */
+const OPEN_REQUESTS: readonly ClientMessage['type'][] = ['status', 'reach', 'transfer'];
+
 /** Returns the replica class for a machine. The simulator passes a `Base` with smaller limits. */
 export function nodeReplica(
   definition: MachineDefinition,
@@ -45,10 +48,10 @@ interface Program {
 /** Returns the replica class of a real node. */
 export function embeddedReplica(definition: MachineDefinition, program: Program) {
   return class EmbeddedReplica extends nodeReplica(definition) {
-    /** Other clients may only ask for the status, so that `apply` gets the type that it expects. */
+    /** Other clients may send no command, so that `apply` gets the type that it expects. */
     override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
       const isNode = client === OWN_PROGRAM || client.startsWith(SERVER_PREFIX);
-      if (isNode || message.type === 'status' || message.type === 'reach') {
+      if (isNode || OPEN_REQUESTS.includes(message.type)) {
         return super.receiveFromClient(client, message);
       }
       const why = 'this node takes commands and reads only from its own program';
