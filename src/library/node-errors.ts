@@ -169,7 +169,7 @@ function adviceToRejoin({ uid, cluster }: ReplicaOptions): string {
 export function explainTimeout(
   uid: Uid,
   uids: readonly Uid[],
-  { hasQuorum, isMaster }: NodeStatus,
+  { hasQuorum, isMaster }: Pick<NodeStatus, 'hasQuorum' | 'isMaster'>,
   answered: number,
 ): string {
   const remedy = 'make fewer calls at once, or raise timeoutMs';

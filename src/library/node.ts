@@ -18,6 +18,7 @@ import { isRecord } from '../validation/shapes.ts';
 import {
   type CallOptions,
   type Frozen,
+  type FullStatus,
   type Listener,
   type LocalState,
   type Machine,
@@ -234,8 +235,10 @@ class EmbeddedNode {
     return this.#replica.localState;
   }
 
-  status(): NodeStatus {
-    return this.#hasStopped ? OUT_OF_TOUCH : this.#replica.nodeStatus;
+  status(): FullStatus {
+    const status = this.#hasStopped ? OUT_OF_TOUCH : this.#replica.nodeStatus;
+    const { instanceNumber, heardMs } = this.#replica;
+    return { ...status, applied: instanceNumber - 1, heardMs };
   }
 
   async handOver(uid: unknown, options: CallOptions = {}): Promise<void> {

@@ -99,7 +99,7 @@ test("without a quorum, the scheduler's stop waits until the node is closed", as
   const node = await (await prepareNodes(t)).start('A', jobs);
   const cutOffMaster: JobNode = {
     ...node,
-    status: () => ({ master: 'A', isMaster: true, hasQuorum: true, isVoting: true }),
+    status: () => ({ ...node.status(), master: 'A', isMaster: true, hasQuorum: true }),
     readStale: () => ({ state: ['a'], revision: 1 }),
   };
   const events: string[] = [];

@@ -4,15 +4,18 @@ import { test } from 'node:test';
 import { explainUnconfirmed } from '../../src/library/node-errors.ts';
 import { assertFails, COUNTER, PATIENT, prepareNodes, statusOf } from '../support/nodes.ts';
 
-test('handOver makes the named node master, whichever node is asked', async (t) => {
+test('handOver at any node makes the named node master, with a higher masterSince', async (t) => {
   const [a, b, c] = await (await prepareNodes(t)).startThree(COUNTER);
+  let token = 0;
   for (const [caller, uid, successor] of [
     [a, 'A', a],
     [a, 'B', b],
     [a, 'C', c],
   ] as const) {
     await caller.handOver(uid, PATIENT);
-    await statusOf(successor, ({ isMaster }) => isMaster);
+    const { masterSince } = await statusOf(successor, ({ isMaster }) => isMaster);
+    assert.ok(masterSince !== null && masterSince > token);
+    token = masterSince;
   }
   assert.equal(await b.propose(1, PATIENT), 1);
   await assertFails(c.handOver('D', PATIENT), 'REFUSED', /D has no vote/);
@@ -26,4 +29,13 @@ test('a refusal is definite only if the request was sent once', () => {
   const codeOf = (wasResent: boolean) =>
     explainUnconfirmed('it', { outcome: 'refused', lastWord: 'no', wasResent }).code;
   assert.deepEqual([codeOf(false), codeOf(true)], ['REFUSED', 'OUTCOME_UNKNOWN']);
+});
+
+test('the status tells how far a node has applied, and which peer it has never heard', async (t) => {
+  const { start } = await prepareNodes(t);
+  const [a] = [await start('A', COUNTER), await start('B', COUNTER)];
+  await a.propose(1, PATIENT);
+  const { applied, heardMs } = a.status();
+  assert.ok(applied >= a.readStale().revision && applied > 1);
+  assert.deepEqual([typeof heardMs['B'], heardMs['C']], ['number', null]);
 });

@@ -50,13 +50,19 @@ export function StatusReports<TBase extends Constructor<Requests>>(Base: TBase) 
       return this.environment.clock.now() - (this.lastMessageAtMs(uid) ?? this.#startedAtMs);
     }
 
+    /** The time since each peer's last message; null if there was none. */
+    get heardMs(): Record<Uid, number | null> {
+      const now = this.environment.clock.now();
+      const entries = this.peers.map((peer) => {
+        const atMs = this.lastMessageAtMs(peer);
+        return [peer, atMs === null ? null : now - atMs] as const;
+      });
+      return Object.fromEntries(entries);
+    }
+
     #reportStatus(client: ClientAddress, requestId: RequestId): void {
       const now = this.environment.clock.now();
       const { promisedId, acceptedId } = this.acceptorState;
-      const heardMs = this.peers.map((peer) => {
-        const atMs = heardAtMs.get(this)?.get(peer);
-        return [peer, atMs === undefined ? null : now - atMs] as const;
-      });
       const { votesFrom } = this;
       const isRejoining = votesFrom === null || votesFrom > this.instanceNumber;
       const waitsFor = this.environment.messenger.waitsFor?.() ?? [];
@@ -72,7 +78,7 @@ export function StatusReports<TBase extends Constructor<Requests>>(Base: TBase) 
         leaseLeftMs: this.leaseLeftMs,
         waiting: this.waitingCount,
         uptimeMs: now - this.#startedAtMs,
-        heardMs: Object.fromEntries(heardMs),
+        heardMs: this.heardMs,
         ...(isRejoining ? { rejoin: { votesFrom, isStuck: this.cannotRejoin } } : {}),
         ...(waitsFor.length > 0 ? { waitsFor } : {}),
         reign: null, // the master's term, which `LeaderTracking` fills in

@@ -8,7 +8,8 @@
  * A timely lease renewal continues the term. A new holder, or a gap between two leases, starts a
  * new one. After it was paused or has caught up, a server may find a new lease with the same
  * holder. It cannot tell whether there was a gap, so it reports the term's first instance as
- * unknown. The protocol does not use any of this.
+ * unknown. With heartbeats there are no renewals, so a term is one lease. The protocol does not use
+ * any of this.
  */
 
 import { isLease, type Link, type LinkId } from '../../chain.ts';
@@ -29,6 +30,7 @@ interface Term {
 
 /** Adds the master's term to status reports. Needs `MasterLeases` and `ClientAnswers` below it. */
 export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base: TBase) {
+  const hasRenewals = !('sendsHeartbeats' in Base);
   return class LeaderTracking extends Base implements ReplicatedValue {
     /** Tells the shell that it need not add this layer. */
     static readonly tracksLeader = true;
@@ -48,15 +50,19 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
       const isSameHolder = lease?.holder === this.#term?.holder;
       // Until `super.advanced` has run, `activeLeaseHolder` refers to the previous lease.
       const isRenewedInTime = this.activeLeaseHolder !== null;
+      const mayBeRenewal = hasRenewals && link !== null;
       const termContinues =
-        isSameHolder && (link === null ? lease?.id === this.#leaseId : isRenewedInTime);
+        isSameHolder && (mayBeRenewal ? isRenewedInTime : lease?.id === this.#leaseId);
       this.#leaseId = lease?.id;
       const mayChangeLease = link === null || isLease(link);
       super.advanced(link);
       if (!mayChangeLease || termContinues) return;
       // If the holder is unchanged, only that server can be sure that there was a gap between its
-      // two leases.
-      const isStartKnown = link !== null && (!isSameHolder || lease?.holder === this.uid);
+      // two leases. With heartbeats, a holder that has jumped past its link takes over only now.
+      const isOwn = lease?.holder === this.uid;
+      const isStartKnown = hasRenewals
+        ? link !== null && (!isSameHolder || isOwn)
+        : link !== null || isOwn;
       this.#term = this.#newTerm(isStartKnown ? this.instanceNumber - 1 : null);
     }
 
@@ -79,3 +85,7 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
     }
   };
 }
+
+export type LeaderTracking = InstanceType<
+  ReturnType<typeof LeaderTracking<Constructor<Leases & Answers>>>
+>;

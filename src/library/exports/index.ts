@@ -2,6 +2,7 @@
 export {
   type CallOptions,
   type Frozen,
+  type FullStatus,
   type Listener,
   type LocalState,
   type Machine,

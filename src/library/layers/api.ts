@@ -120,9 +120,9 @@ export interface RunningNode<State, Command, Result>
    * several commands. Returns a function that ends the subscription.
    */
   subscribe(listener: Listener<LocalState<State>>): () => void;
-  /** Returns what this node knows of the master now. */
-  status(): NodeStatus;
-  /** Like `subscribe`, for the status, but with one call for each change. */
+  /** Returns what this node knows now of the master, of its peers and of its own progress. */
+  status(): FullStatus;
+  /** Like `subscribe`, but with one call for each change of the `NodeStatus`. */
   subscribeToStatus(listener: Listener<NodeStatus>): () => void;
   /** Makes the voter `uid` master, and resolves once it is. The old master keeps running. */
   handOver(uid: string, options?: CallOptions): Promise<void>;
@@ -145,11 +145,24 @@ export interface LocalState<State> {
 export interface NodeStatus {
   /** The `uid` of the master, or null if this node knows of none. */
   readonly master: string | null;
+  /**
+   * The instance in which the master took over. A later master has a higher one, so it is a fencing
+   * token. It is null without a master, and on a follower that has not seen the election.
+   */
+  readonly masterSince: number | null;
   readonly isMaster: boolean;
   /** Whether the node hears a quorum, as master or through the master. It may not be heard. */
   readonly hasQuorum: boolean;
   /** Whether the node votes. It does not while it waits for its peers, or rejoins. */
   readonly isVoting: boolean;
+}
+
+/** A `NodeStatus`, and the numbers that change too often to tell a listener. */
+export interface FullStatus extends NodeStatus {
+  /** The last instance of the log that this node has applied; 0 if there is none. */
+  readonly applied: number;
+  /** For each peer, the milliseconds since its last message; null if none has come since the start. */
+  readonly heardMs: Readonly<Record<string, number | null>>;
 }
 
 /** What went wrong, and with that, whether a command has taken effect. */

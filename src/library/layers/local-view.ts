@@ -7,6 +7,7 @@
 import type { Link } from '../../chain.ts';
 import type { Timer } from '../../environment.ts';
 import type { HeartbeatLeases } from '../../heartbeat-strategy.ts';
+import type { LeaderTracking } from '../../layers/clients/tracking.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 import type { LocalState, NodeStatus } from './api.ts';
 import type { UserMachine } from './user-machine.ts';
@@ -17,13 +18,16 @@ const STATUS_CHECKS_PER_WINDOW = 4;
 /** The status of a node that has stopped. */
 export const OUT_OF_TOUCH: NodeStatus = Object.freeze({
   master: null,
+  masterSince: null,
   isMaster: false,
   hasQuorum: false,
   isVoting: false,
 });
 
 /** Keeps the saved state and the status, each as a frozen object that a change replaces. */
-export function LocalView<TBase extends Constructor<UserMachine & HeartbeatLeases>>(Base: TBase) {
+export function LocalView<
+  TBase extends Constructor<UserMachine & HeartbeatLeases & LeaderTracking>,
+>(Base: TBase) {
   return class LocalView extends Base implements ReplicatedValue {
     #saved: LocalState<unknown> = { state: null, revision: -1 }; // until `start`
     #status: NodeStatus | null = null;
@@ -102,13 +106,18 @@ export function LocalView<TBase extends Constructor<UserMachine & HeartbeatLease
     }
 
     #updateStatus(): NodeStatus {
+      // The lease may end between these two readings of the clock. Then `master` is null.
+      const since = this.masterTerm?.since ?? null;
       const { master } = this;
+      const masterSince = master === null ? null : since;
       const isVoting = this.#isVoting;
-      if (master === this.#status?.master && isVoting === this.#status.isVoting)
-        return this.#status;
+      const isSameTerm =
+        master === this.#status?.master && masterSince === this.#status.masterSince;
+      if (isSameTerm && isVoting === this.#status?.isVoting) return this.#status;
       // A holder that no quorum answers falls silent, so a known master stands for a quorum.
       const hasQuorum = master !== null;
-      this.#status = Object.freeze({ master, isMaster: master === this.uid, hasQuorum, isVoting });
+      const isMaster = master === this.uid;
+      this.#status = Object.freeze({ master, masterSince, isMaster, hasQuorum, isVoting });
       this.publishStatus(this.#status);
       return this.#status;
     }

@@ -1,9 +1,10 @@
-/** The mixin stack of a node: the store with heartbeats, and four more layers. */
+/** The mixin stack of a node: the store with heartbeats, and five more layers. */
 import type { UpdateWithRequestId } from '../../chain.ts';
 import type { ClientAddress } from '../../environment.ts';
 import type { HeartbeatLeases } from '../../heartbeat-strategy.ts';
 import { provisionalRefusal } from '../../layers/clients/messages.ts';
 import { SERVER_PREFIX } from '../../layers/clients/requests.ts';
+import { LeaderTracking } from '../../layers/clients/tracking.ts';
 import type { ClientMessage } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import { HeartbeatStoreReplica, keeping } from '../../store/replicas.ts';
@@ -32,7 +33,7 @@ export function nodeReplica(
   definition: MachineDefinition,
   Base: Constructor<Store & HeartbeatLeases> = keeping(HeartbeatStoreReplica, KEEP_LINKS),
 ) {
-  return LocalView(DigestComparison(UserMachine(Relay(Base), definition)));
+  return LocalView(DigestComparison(UserMachine(LeaderTracking(Relay(Base)), definition)));
 }
 
 export type NodeReplica = InstanceType<ReturnType<typeof nodeReplica>>;

@@ -3,7 +3,8 @@
  * copy of the user's machine, each at most once, and judges what the nodes tell their callers.
  */
 
-import { isUpdate, parseRequestId, type RequestId } from '../../chain.ts';
+import { isLease, isUpdate, parseRequestId, type RequestId } from '../../chain.ts';
+import type { Uid } from '../../composable-paxos.ts';
 import { MAX_ANSWER_LENGTH } from '../../store/machine/state-machine.ts';
 import { unbatchLink } from '../../store/messages/links.ts';
 import type { AnsweredReply } from '../../store/messages/messages.ts';
@@ -20,6 +21,8 @@ export class AgreedOrder {
   readonly #states: unknown[];
   /** For each of `#states`, the instance that made it. */
   readonly #revisions = [0];
+  /** The holder of the lease after each instance, from instance 0 on. */
+  readonly #holders: (Uid | null)[] = [null];
   /** The requests that have reached a master, each after the name of its node and a space. */
   readonly forwarded = new Set<string>();
   /** The value of each request that a caller has sent. */
@@ -43,6 +46,11 @@ export class AgreedOrder {
   /** Returns the revision of the state before an instance. */
   revisionAt(instanceNumber: number): number {
     return this.#revisions[instanceNumber - 1] ?? Number.NaN;
+  }
+
+  /** Returns the holder of the lease once this instance was chosen, or null. */
+  holderAfter(instanceNumber: number): Uid | null {
+    return this.#holders[instanceNumber] ?? null;
   }
 
   /** Applies a link, if it is the next one. Returns what is wrong with it, or null. */
@@ -69,6 +77,7 @@ export class AgreedOrder {
       this.commandCount += 1;
     }
     this.#states.push(state);
+    this.#holders.push(isLease(value) ? value.lease : this.holderAfter(instanceNumber - 1));
     this.#revisions.push(revision);
     return null;
   }

@@ -66,9 +66,16 @@ test('a listener that throws causes a warning, and the node goes on', async (t) 
 
 test('the status follows an election, the loss of the quorum, and close', async (t) => {
   const { start } = await prepareNodes(t);
-  const alone = { master: null, isMaster: false, hasQuorum: false, isVoting: false };
+  const alone = {
+    master: null,
+    masterSince: null,
+    isMaster: false,
+    hasQuorum: false,
+    isVoting: false,
+  };
   const a = await start('A', COUNTER);
-  assert.deepEqual([a.status(), await statusOf(a, () => true)], [alone, alone]);
+  assert.deepEqual(a.status(), { ...alone, applied: 0, heardMs: { B: null, C: null } });
+  assert.deepEqual(await statusOf(a, () => true), alone);
   const b = await start('B', COUNTER);
   const [uid, master, follower] = await Promise.race([
     statusOf(a, ({ isMaster }) => isMaster).then(() => ['A', a, b] as const),
@@ -77,7 +84,8 @@ test('the status follows an election, the loss of the quorum, and close', async 
   const { master: named, isMaster } = await statusOf(follower, ({ hasQuorum }) => hasQuorum);
   assert.equal(isMaster, named !== uid);
   await follower.close();
-  assert.deepEqual(follower.status(), alone);
+  const { applied: _applied, heardMs: _heardMs, ...closed } = follower.status();
+  assert.deepEqual(closed, alone);
   assert.deepEqual(await statusOf(follower, ({ hasQuorum }) => !hasQuorum), alone);
   const cutOff = await statusOf(master, ({ hasQuorum }) => !hasQuorum);
   assert.deepEqual(cutOff, { ...alone, isVoting: true });

@@ -41,7 +41,13 @@ function prepare() {
 }
 
 function statusWith(master: string | null): NodeStatus {
-  return { master, isMaster: master === 'A', hasQuorum: master !== null, isVoting: true };
+  return {
+    master,
+    masterSince: null,
+    isMaster: master === 'A',
+    hasQuorum: master !== null,
+    isVoting: true,
+  };
 }
 
 test('Subscribers tells only the latest value, in a later turn, until it is unsubscribed', () => {
