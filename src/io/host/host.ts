@@ -94,6 +94,8 @@ export interface Host {
   onWaiting?(doubt: Doubt, peers: readonly Uid[]): void;
   /** Called in a turn when the peers have vouched, and the server votes. */
   onVouched(): void;
+  /** Called after each save, with the time that it took. */
+  onSaved?(durationMs: number): void;
   onWarning(warning: ServerWarning): void;
   /**
    * Called at most once, when a turn has thrown and everything is released. If the server is still

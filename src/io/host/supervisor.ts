@@ -113,7 +113,9 @@ export class Supervisor implements RunningServer {
       },
       save: (state) => {
         files.ids.checkIfStateless();
+        const startMs = performance.now();
         vouching.save(files.state, state);
+        host.onSaved?.(performance.now() - startMs);
       },
     };
     const linkCheck: LinkCheck = new LinkCheck(

@@ -16,15 +16,20 @@ export class ClientPool extends SessionPool {
     return (await this.pingQuorum(timeoutMs)).size >= quorumOf(this.getVoters().length);
   }
 
+  /** Like `ping`, until the voters that have answered form a quorum. */
+  pingQuorum(timeoutMs: number): Promise<ReadonlySet<Uid>> {
+    return this.ping(quorumOf(this.getVoters().length), timeoutMs);
+  }
+
   /**
-   * Finds voters that can vote with this server. Resolves with them as soon as they form a quorum,
+   * Finds voters that can vote with this server. Resolves with them as soon as there are `count`,
    * or when the timeout expires.
    *
    * A server answers clients even if it has lost its vote, or rejects this server because of its
    * flags, cluster file or storage id. So this server polls its peers, and then asks for their
    * status. A peer counts if it has a vote, and reports that it has just heard from this server.
    */
-  pingQuorum(timeoutMs: number): Promise<ReadonlySet<Uid>> {
+  ping(count: number, timeoutMs: number): Promise<ReadonlySet<Uid>> {
     const requestId = `${newClientId()}-1-1`; // CLIENT-INSTANCE-COUNTER
     const responders = new Set<Uid>();
     const uids = this.getVoters();
@@ -50,7 +55,7 @@ export class ClientPool extends SessionPool {
         const silenceMs = from === ownUid ? 0 : (reply.heardMs[ownUid] ?? Number.POSITIVE_INFINITY);
         const hasVote = reply.rejoin === undefined && reply.waitsFor === undefined;
         if (hasVote && silenceMs <= elapsedMs) responders.add(from);
-        if (responders.size === quorumOf(uids.length)) finish();
+        if (responders.size === count) finish();
         return true;
       });
       ping();

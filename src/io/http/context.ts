@@ -3,6 +3,7 @@ import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
 import type { RequestId } from '../../chain.ts';
 import type { Watch } from '../../store/watch.ts';
 import type { ClientPool } from './client-pool.ts';
+import type { Histogram } from './histogram.ts';
 
 /** The HTTP server's counters, for `/metrics`. */
 export interface HttpCounters {
@@ -13,6 +14,10 @@ export interface HttpCounters {
   readonly watchers: number;
   /** The number of malformed, unauthorized or failed requests, and of refused connections. */
   readonly rejected: number;
+  /** The durations of requests, keyed by their Prometheus labels: method and route. */
+  readonly requestTimes: ReadonlyMap<string, Histogram>;
+  /** The durations of the replica's saves. */
+  readonly saveTimes: Histogram;
 }
 
 /** The properties and methods of a replica that the routes use. */
@@ -34,6 +39,8 @@ export type ServedReplica = Pick<
 > & {
   /** The number of values and reads that wait in this server. */
   readonly waitingCount?: number;
+  /** Only with a master: the number of terms that this server has seen begin. */
+  readonly masterChanges?: number;
   /** Sends a message to all peers, which changes nothing. */
   pollPeers?(): void;
   /** Whether no server can answer this request any more. */

@@ -1,11 +1,10 @@
 /** Formats a server's metrics in the Prometheus text format. */
 
 import { memoryUsage } from 'node:process';
+import type { Uid } from '../../composable-paxos.ts';
 import type { StatusReply } from '../../store/messages/messages.ts';
 import type { HttpCounters, ServedReplica } from './context.ts';
-
-/** One line of a metric: its formatted labels, which may be empty, and its value. */
-type Sample = readonly [labels: string, value: number];
+import type { Sample } from './histogram.ts';
 
 const REJECTED_HELP =
   'Malformed requests, responses with status 401, 403, 421 or 500, connections refused at the ' +
@@ -13,10 +12,11 @@ const REJECTED_HELP =
 
 /** Returns the body of `/metrics`. The metric names are stable, because dashboards use them. */
 export function formatMetrics(
-  { firstKept, watchableFrom }: ServedReplica,
+  { uid, uids, firstKept, watchableFrom, masterChanges = 0 }: ServedReplica,
   status: StatusReply,
-  { answered, connections, watchers, rejected }: HttpCounters,
+  { answered, connections, watchers, rejected, requestTimes, saveTimes }: HttpCounters,
   requestsInFlight: number,
+  reached: ReadonlySet<Uid>,
 ): string {
   const { instanceNumber, master, leaseLeftMs, uptimeMs, hasLeases } = status;
   const { reign, waiting, log } = status;
@@ -55,10 +55,30 @@ export function formatMetrics(
     ['paxos_http_asking', 'HTTP reads and writes in flight.', requestsInFlight],
     ['process_resident_memory_bytes', 'Resident memory of the process.', memoryUsage.rss()],
   ];
+  const peers = uids
+    .filter((peer) => peer !== uid)
+    .map((peer): Sample => [`{peer="${peer}"}`, Number(reached.has(peer))]);
+  const requests = [...requestTimes].flatMap(([labels, times]) => times.samples(labels));
   return [
     ...gauges.map(([name, help, value]) => formatMetric(name, 'gauge', help, [['', value]])),
     formatMetric('paxos_http_rejected_total', 'counter', REJECTED_HELP, [['', rejected]]),
     formatMetric('paxos_http_requests_total', 'counter', 'Requests answered.', [...answered]),
+    formatMetric('paxos_peer_up', 'gauge', '1 if the peer can vote with this server.', peers),
+    formatMetric('paxos_master_changes_total', 'counter', 'Elections that this server has seen.', [
+      ['', masterChanges],
+    ]),
+    formatMetric(
+      'paxos_http_request_duration_seconds',
+      'histogram',
+      'Time from the head of a request to the head of its response.',
+      requests,
+    ),
+    formatMetric(
+      'paxos_disk_sync_duration_seconds',
+      'histogram',
+      'Time to write the state and sync it to disk.',
+      saveTimes.samples(),
+    ),
   ].join('');
 }
 
@@ -68,6 +88,6 @@ function formatMetric(
   help: string,
   samples: readonly Sample[],
 ): string {
-  const lines = samples.map(([labels, value]) => `${name}${labels} ${value}\n`);
+  const lines = samples.map(([suffix, value]) => `${name}${suffix} ${value}\n`);
   return `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${lines.join('')}`;
 }

@@ -77,7 +77,7 @@ const DEFAULT_LIMIT = 100;
 const MAX_LINKS = 1_000;
 /** The maximum size of the links in one response of `/log`, in characters of JSON. */
 const MAX_LOG_CHARACTERS = 1_000_000;
-/** The timeout of `/health`. It is short because health checks expect a quick response. */
+/** How long `/health` and `/metrics` wait for peers. Their callers expect a quick response. */
 const HEALTH_TIMEOUT_MS = 1_000;
 
 async function getKey(context: RequestContext): Promise<HttpResponse> {
@@ -240,8 +240,10 @@ async function getStatus(context: RequestContext): Promise<HttpResponse> {
 
 async function getMetrics(context: RequestContext): Promise<HttpResponse> {
   const { replica, counts, clients } = context;
+  // Idle servers exchange no messages, so silence proves nothing: ask the peers.
+  const reached = await clients.ping(replica.uids.length, HEALTH_TIMEOUT_MS);
   const status = await fetchStatus(context);
-  const body = formatMetrics(replica, status, counts, clients.requestsInFlight);
+  const body = formatMetrics(replica, status, counts, clients.requestsInFlight, reached);
   return { status: 200, headers: { 'content-type': 'text/plain; version=0.0.4' }, body };
 }
 

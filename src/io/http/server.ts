@@ -12,6 +12,7 @@ import {
 } from 'node:http';
 import { createServer as createHttpsServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
 import type { Messenger } from '../../environment.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
 import { describeError, errorCodeOf, Failure } from '../cli/failure.ts';
@@ -25,6 +26,7 @@ import { Connections, type Exchange } from './connections.ts';
 import type { HttpResponse, RequestContext, ServedReplica } from './context.ts';
 import { corsHeaders, isPreflight } from './cors.ts';
 import type { TcpTableReader } from './dead-connections.ts';
+import { Histogram } from './histogram.ts';
 import { HttpError } from './http-error.ts';
 import { DEFAULT_HTTP_LIMITS, type HttpLimits } from './limits.ts';
 import { type HttpHost, ReplicaClients } from './replica-clients.ts';
@@ -61,6 +63,8 @@ const RESERVED_DESCRIPTORS = 24;
 const REPORTED_STATUSES: ReadonlySet<number> = new Set([401, 403, 421, 500]);
 
 export class HttpServer {
+  /** The durations of the replica's saves, which its host reports. */
+  readonly saveTimes = new Histogram();
   readonly #options: HttpOptions;
   readonly #limits: HttpLimits;
   readonly #turns: Turns;
@@ -71,6 +75,7 @@ export class HttpServer {
   readonly #watchers: Watchers;
   readonly #unreadDatagrams: UnreadDatagrams;
   readonly #responseCounts = new Map<string, number>();
+  readonly #requestTimes = new Map<string, Histogram>();
   #rejectedCount = 0;
 
   private constructor(
@@ -212,6 +217,7 @@ export class HttpServer {
   }
 
   async #handleRequest({ request, response, body, isQueueFull }: Exchange): Promise<void> {
+    const startMs = performance.now();
     const metricLabels = { route: 'none' }; // until `#dispatch` finds a route
     let result: HttpResponse | HttpError;
     try {
@@ -239,7 +245,7 @@ export class HttpServer {
     const closesConnection =
       isLastRequest || (result instanceof HttpError && result.closesConnection);
     if (closesConnection) this.#connections.dropLaterRequests(request.socket);
-    this.#countResponse(request.method ?? '', metricLabels.route, result.status);
+    this.#countResponse(request.method ?? '', metricLabels.route, result.status, startMs);
     this.#send(response, result, closesConnection);
   }
 
@@ -279,6 +285,8 @@ export class HttpServer {
       connections: this.#connectionLimit.count,
       watchers: this.#watchers.count,
       rejected: this.#rejectedCount,
+      requestTimes: this.#requestTimes,
+      saveTimes: this.saveTimes,
     };
     return {
       replica,
@@ -329,8 +337,12 @@ export class HttpServer {
     );
   }
 
-  #countResponse(method: string, route: string, status: number): void {
-    const labels = `{method="${method}",route="${route}",status="${status}"}`;
+  #countResponse(method: string, route: string, status: number, startMs: number): void {
+    const routeLabels = `method="${method}",route="${route}"`;
+    const times = this.#requestTimes.get(routeLabels) ?? new Histogram();
+    this.#requestTimes.set(routeLabels, times);
+    times.observe(performance.now() - startMs);
+    const labels = `{${routeLabels},status="${status}"}`;
     this.#responseCounts.set(labels, (this.#responseCounts.get(labels) ?? 0) + 1);
   }
 }

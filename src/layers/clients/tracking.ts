@@ -37,6 +37,7 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
     #term: Term | null = null;
     /** The id of the latest lease in the chain. */
     #leaseId: LinkId | undefined;
+    #masterChanges = 0;
 
     override start(): void {
       super.start();
@@ -64,6 +65,8 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
         ? link !== null && (!isSameHolder || isOwn)
         : link !== null || isOwn;
       this.#term = this.#newTerm(isStartKnown ? this.instanceNumber - 1 : null);
+      const mayBeSameTerm = hasRenewals && isSameHolder && !isStartKnown;
+      if (lease !== null && !mayBeSameTerm) this.#masterChanges += 1;
     }
 
     #newTerm(since: number | null): Term | null {
@@ -75,6 +78,11 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
     protected override reply(client: ClientAddress, message: Reply): void {
       const isStatus = message.type === 'status_report';
       super.reply(client, isStatus ? { ...message, reign: this.masterTerm } : message);
+    }
+
+    /** The number of terms that this server has seen begin, since it started. */
+    get masterChanges(): number {
+      return this.#masterChanges;
     }
 
     /** The term of the current master; null if this server knows no master. */

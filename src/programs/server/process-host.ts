@@ -136,6 +136,10 @@ export class ProcessHost implements Host {
     if (this.#isWaiting) this.#writeAdvice(`the wait is over: ${this.#options.uid} votes`);
   }
 
+  onSaved(durationMs: number): void {
+    this.#http?.saveTimes.observe(durationMs);
+  }
+
   onWarning(warning: ServerWarning): void {
     this.#writeAdvice(...adviceForWarning(this.#withoutSecrets(warning), this.#adviceOptions));
   }

@@ -642,6 +642,9 @@ suite('the HTTP server', () => {
       'paxos_http_asking 0',
       'paxos_is_master 0',
       'paxos_knows_master 0',
+      'paxos_master_changes_total 0',
+      'paxos_http_request_duration_seconds_bucket{method="PUT",route="/kv/{key}",le="+Inf"} 1',
+      'paxos_http_request_duration_seconds_count{method="PUT",route="/kv/{key}"} 1',
     ]) {
       assert.ok(samples.includes(sample), sample);
     }
