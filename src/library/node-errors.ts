@@ -17,6 +17,7 @@ import type { ServerWarning } from '../io/host/warnings.ts';
 import type { Outcome } from '../layers/clients/session.ts';
 import { WrongStorageError } from '../layers/lost-disk/storage-ids.ts';
 import type { Doubt } from '../layers/lost-disk/vouching.ts';
+import { foundersOf } from '../messages.ts';
 import { MissingStateError } from '../state.ts';
 import { formatList } from '../trace/printable.ts';
 import { FatalStateError, OtherClusterError } from '../validation/cluster-check.ts';
@@ -203,17 +204,40 @@ export function explainUnconfirmed(
   return new NodeError('OUTCOME_UNKNOWN', message);
 }
 
+/** Explains how the cluster named `theirs`, of the node `source`, differs from `ours`. */
+export function explainOtherCluster(
+  uid: Uid,
+  source: string,
+  ours: string,
+  theirs: string,
+): NodeError {
+  const explain = (why: string) =>
+    new NodeError('OTHER_MACHINE', `node ${uid} ignores ${source}, which has another ${why}`);
+  const [ownNames, names] = [ours, theirs].map((name) => foundersOf(name).join(', '));
+  if (names !== ownNames) {
+    return explain(
+      `cluster: it began with the nodes ${names}, but the cluster of ${uid} with ${ownNames}. ` +
+        'Give all nodes the same option cluster',
+    );
+  }
+  return explain(
+    'name, initial state or version of the machine: give all nodes the same machine. ' +
+      'This warning is expected while you upgrade the nodes to a new machine.version',
+  );
+}
+
+/** Explains that `peer` has the address `theirs` for this node, whose own option says `ours`. */
+export function explainOtherAddress(uid: Uid, peer: Uid, ours: string, theirs: string): NodeError {
+  const why = `node ${uid} has the address ${ours}, but ${peer} expects it at ${theirs}`;
+  return new NodeError('NETWORK', `${why}: give all nodes the same option cluster`);
+}
+
 /** Explains a problem that does not stop the node. Returns null if nobody needs to act. */
 export function explainWarning(warning: ServerWarning, options: ReplicaOptions): NodeError | null {
   const { uid } = options;
   switch (warning.kind) {
     case 'other cluster':
-      return new NodeError(
-        'OTHER_MACHINE',
-        `node ${uid} ignores ${warning.source}, which has another cluster, or a machine with ` +
-          'another name, initial state or version: give all nodes the same cluster and machine. ' +
-          'This warning is expected while you upgrade the nodes to a new machine.version',
-      );
+      return explainOtherCluster(uid, warning.source, warning.ours, warning.theirs);
     case 'other key':
       return new NodeError(
         'NETWORK',

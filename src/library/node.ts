@@ -7,6 +7,7 @@ import '../trace/all-modes.ts';
 import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { parseRequestId, type RequestId } from '../chain.ts';
+import type { Uid } from '../composable-paxos.ts';
 import type { Clock, Messenger } from '../environment.ts';
 import { isRequestId } from '../fields.ts';
 import { Alarm } from '../io/alarm.ts';
@@ -43,6 +44,7 @@ import {
 import { RecentOutcomes } from './layers/recent-outcomes.ts';
 import { embeddedReplica, OWN_PROGRAM } from './layers/replica.ts';
 import { type BacklogPolicy, keepChanges, keepLatest, Subscribers } from './layers/subscribers.ts';
+import { ClusterCheck } from './node-cluster-check.ts';
 import { describeMissingVote, explainTimeout, explainUnconfirmed } from './node-errors.ts';
 import { NodeHost } from './node-host.ts';
 import { MachineWarnings } from './node-machine-warnings.ts';
@@ -139,6 +141,7 @@ class EmbeddedNode {
   readonly #outcomes = new RecentOutcomes((request) => this.#sentRequests.has(request));
   readonly #openCalls = new Set<Promise<PoolResult>>();
   #replica!: EmbeddedReplica; // from `start` on
+  #clusterCheck!: ClusterCheck; // from `start` on
   #messenger: Messenger | null = null;
   #answeredCalls = 0;
   #hasStopped = false;
@@ -173,7 +176,11 @@ class EmbeddedNode {
       },
     );
     const { key } = this.#host.options.protection;
-    this.#network = new NodeNetwork(key, (from, reply) => this.#clients.receive(from, reply));
+    this.#network = new NodeNetwork(
+      key,
+      (from, reply) =>
+        this.#clients.receive(from, reply) || this.#clusterCheck.receive(from, reply),
+    );
     this.stopped = new Promise((resolve) => {
       this.#onStopped = resolve;
     });
@@ -184,6 +191,12 @@ class EmbeddedNode {
     const { states, statuses } = this;
     const program = { outcomes: this.#outcomes, states, statuses, warn };
     await this.#host.start(embeddedReplica(this.#machine, program));
+    this.#clusterCheck = new ClusterCheck({
+      host: this.#host,
+      network: this.#network,
+      clusterName: this.#replica.cluster,
+      waitsFor: () => this.#waitsFor,
+    });
   }
 
   async propose(command: unknown, options: ProposeOptions = {}): Promise<unknown> {
@@ -349,12 +362,17 @@ class EmbeddedNode {
     if (signal?.aborted) return { why: 'the call was aborted', cause: signal.reason };
     if (this.#failure !== null) return { why: this.#failure.message, cause: this.#failure };
     if (this.#closing !== null) return { why: `node ${uid} is closed`, cause: undefined };
-    const waitsFor = this.#messenger?.waitsFor?.() ?? [];
+    const waitsFor = this.#waitsFor;
     const why =
       waitsFor.length > 0
         ? describeMissingVote(uid, waitsFor)
         : explainTimeout(uid, uids, this.status(), this.#answeredCalls - answeredBefore);
     return { why, cause: latestWarning ?? undefined };
+  }
+
+  /** The peers that have yet to vouch for this node. */
+  get #waitsFor(): readonly Uid[] {
+    return this.#hasStopped ? [] : (this.#messenger?.waitsFor?.() ?? []);
   }
 
   #sendToReplica(message: ClientMessage): void {
@@ -382,6 +400,7 @@ class EmbeddedNode {
 
   #markAsStopped(failure: NodeError | null): void {
     this.#hasStopped = true;
+    this.#clusterCheck?.stop();
     this.#network.close();
     this.statuses.publish(OUT_OF_TOUCH);
     this.#onStopped(failure);

@@ -357,7 +357,10 @@ suite('NodeHost warns', () => {
     const { A, B } = cluster;
     const nodes = [create(), create({ uid: 'B', cluster: { A, B } })];
     await Promise.all(nodes.map(({ server }) => server.start(Replica)));
-    isNodeError('OTHER_MACHINE', /A ignores B, which has another/)(await nodes[0]?.warning);
+    isNodeError(
+      'OTHER_MACHINE',
+      /A ignores B, which has another cluster: .* A, B, but/,
+    )(await nodes[0]?.warning);
   });
 
   test("if a peer's host does not resolve", async (t) => {

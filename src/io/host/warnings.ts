@@ -41,7 +41,7 @@ export function warnOncePerTopic(warn: OnWarning): OnWarning {
 /** Returns the warnings that explain, with better advice, why a source's messages are rejected. */
 function causesOfRejections(source: string): ServerWarning[] {
   return [
-    { kind: 'other cluster', source },
+    { kind: 'other cluster', source, theirs: '', ours: '' },
     { kind: 'other key', peer: source },
     { kind: 'storage ids differ', peer: source, uid: source },
   ];

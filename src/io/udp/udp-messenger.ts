@@ -133,7 +133,7 @@ export class UdpMessenger implements Messenger {
     if ('rejected' in decoded) {
       const { rejected, asked } = decoded;
       if (rejected.startsWith(UNKNOWN_TYPE) && this.#rejectIfMisconfigured(arrival, asked)) return;
-      if (decoded.isOtherCluster) this.#warn({ kind: 'other cluster', source });
+      if (decoded.isOtherCluster) this.#warnOfOtherCluster(source, fields);
       if (peer === null && asked !== undefined) this.#refuseAsRetryable(client, asked, rejected);
       return this.#reject(source, rejected);
     }
@@ -328,7 +328,7 @@ export class UdpMessenger implements Messenger {
 
   #receiveStorageMessage({ fields, peer, source }: ParsedArrival): void {
     const mismatch = validateClusterName(fields['cluster'], this.#clusterName ?? '');
-    if (mismatch !== null) this.#warn({ kind: 'other cluster', source });
+    if (mismatch !== null) this.#warnOfOtherCluster(source, fields);
     if (peer === null) this.#transport.addressBook.refreshAll(); // a peer may have moved
     const why =
       mismatch ??
@@ -409,9 +409,14 @@ export class UdpMessenger implements Messenger {
     if (this.#clusterName === null || !isClusterName(cluster)) return false;
     const mismatch = validateClusterName(cluster, this.#clusterName);
     if (mismatch === null) return false;
-    this.#warn({ kind: 'other cluster', source });
+    this.#warnOfOtherCluster(source, fields);
     this.#reject(source, mismatch);
     return true;
+  }
+
+  #warnOfOtherCluster(source: string, { cluster }: DatagramFields): void {
+    if (!isClusterName(cluster)) return;
+    this.#warn({ kind: 'other cluster', source, theirs: cluster, ours: this.#clusterName ?? '' });
   }
 
   /** Refuses a request as retryable: another server may run a version that understands it. */
@@ -466,7 +471,13 @@ export interface MessengerOptions {
 /** A problem of the network that needs a person. A `source` is a uid or an address. */
 export type NetworkWarning =
   /** A message came from a server with other flags, or with another list of servers. */
-  | { readonly kind: 'other cluster'; readonly source: string }
+  | {
+      readonly kind: 'other cluster';
+      readonly source: string;
+      /** The names of the two clusters. */
+      readonly theirs: string;
+      readonly ours: string;
+    }
   /** A datagram from a peer's address has another key, or only one side has a key. */
   | { readonly kind: 'other key'; readonly peer: Uid }
   /** The lookup of a peer's host has failed. It is retried. */

@@ -1,11 +1,12 @@
 /** The mixin stack of a node: the store with heartbeats, and five more layers. */
 import type { UpdateWithRequestId } from '../../chain.ts';
+import type { Uid } from '../../composable-paxos.ts';
 import type { ClientAddress } from '../../environment.ts';
 import type { HeartbeatLeases } from '../../heartbeat-strategy.ts';
 import { provisionalRefusal } from '../../layers/clients/messages.ts';
 import { SERVER_PREFIX } from '../../layers/clients/requests.ts';
 import { LeaderTracking } from '../../layers/clients/tracking.ts';
-import type { ClientMessage } from '../../messages.ts';
+import type { ClientMessage, Reply } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import { HeartbeatStoreReplica, keeping } from '../../store/replicas.ts';
 import type { Store } from '../../store/store.ts';
@@ -58,6 +59,18 @@ export function embeddedReplica(definition: MachineDefinition, program: Program)
       const why = 'this node takes commands and reads only from its own program';
       if (message.type === 'propose') return this.ignore(why);
       this.refuseClient(client, message.requestId, provisionalRefusal(why));
+    }
+
+    /** The address of each member. */
+    get addresses(): Readonly<Record<Uid, string>> {
+      return this.environment.places ?? {};
+    }
+
+    /** Tells how this node is set up, so that a node that it ignores can find out why. */
+    protected override reply(client: ClientAddress, message: Reply): void {
+      if (message.type !== 'status_report') return super.reply(client, message);
+      const node = { clusterName: this.cluster, addresses: this.addresses };
+      super.reply(client, { ...message, node });
     }
 
     protected override onRequestApplied(link: UpdateWithRequestId, machine: JsonMachine): void {

@@ -10,7 +10,7 @@ import type { ClusterMembers } from '../../io/host/host.ts';
 import { createEnvelope } from '../../io/udp/encrypted-envelope.ts';
 import { hintForNoAnswer } from '../../io/udp/no-answer.ts';
 import { newNameFor } from '../../layers/lost-disk/new-name.ts';
-import { clusterName } from '../../messages.ts';
+import { clusterName, foundersOf } from '../../messages.ts';
 import type { MembersReply } from '../../store/messages/messages.ts';
 import { STORE_REASON } from '../../store/messages/reasons.ts';
 import type { ExtendedOptions } from './extension-options.ts';
@@ -88,7 +88,7 @@ async function fetchMembers(client: AsyncClient, options: ExtendedOptions): Prom
  * this server's flags do not match that name.
  */
 function parseFounders(report: MembersReply, options: ExtendedOptions): readonly Uid[] {
-  const founders = (report.clusterName.split(' with ')[0] ?? '').split(' ');
+  const founders = foundersOf(report.clusterName);
   const { isMaster, hasHeartbeats, isStore } = options;
   const heartbeats = hasHeartbeats ? ' with heartbeats' : '';
   const baseName = clusterName(founders, isMaster && !hasHeartbeats) + heartbeats;

@@ -294,6 +294,8 @@ export const STORE_STATUS_SCHEMA = {
       allowedBytes: orMissing(isCount),
     }),
   ),
+  /** Only from a node of the library: the name of its cluster, and the addresses that it uses. */
+  node: orMissing(isObjectWithAtLeast({ clusterName: isClusterName, addresses: isAddressTable })),
 };
 
 /** The field that a store adds to a `request`: see `create-only.ts`. */

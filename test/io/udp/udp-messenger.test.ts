@@ -502,7 +502,8 @@ test('a messenger reports a cluster mismatch even if the message type is unknown
   const { port, waitForEvents } = await openA(t, `${HOST}:${peer.port}`, { onWarning });
   peer.send(port, JSON.stringify({ seq: 1, type: 'foresee', cluster: 'A B with a store' }));
   await waitForEvents('reject', 1);
-  assert.deepEqual(warnings, [{ kind: 'other cluster', source: 'B' }]);
+  const names = { theirs: 'A B with a store', ours: 'A B' };
+  assert.deepEqual(warnings, [{ kind: 'other cluster', source: 'B', ...names }]);
 });
 
 test('a messenger with isLoopbackOnly reassembles a fragmented message', async (t) => {
