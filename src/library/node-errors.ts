@@ -22,8 +22,14 @@ import { MissingStateError } from '../state.ts';
 import { formatList } from '../trace/printable.ts';
 import { FatalStateError, OtherClusterError } from '../validation/cluster-check.ts';
 import { NewerVersionError } from '../validation/format-version.ts';
+import { isRecord } from '../validation/shapes.ts';
 import { NodeError, type NodeErrorCode, type NodeStatus } from './layers/api.ts';
 import { ADVICE_FOR_TWO_STATES } from './layers/digest-comparison.ts';
+import { needsDynamicMembers } from './layers/fixed-members.ts';
+import { WITH_MEMBERS } from './layers/user-machine.ts';
+
+/** The options on which the advice depends. */
+type AdviceOptions = ReplicaOptions & { readonly hasMembers: boolean };
 
 const OPTION_ADVICE: Readonly<Record<SettingProblem, readonly [NodeErrorCode, string]>> = {
   'wildcard address': [
@@ -76,7 +82,7 @@ export function explainError(defaultCode: NodeErrorCode, error: unknown): NodeEr
 }
 
 /** Explains an error that stops a node after it has bound its port. */
-export function explainFailure(error: unknown, options: ReplicaOptions): NodeError {
+export function explainFailure(error: unknown, options: AdviceOptions): NodeError {
   if (error instanceof WrongStorageError) return explainWrongStorage(error, options);
   // With the port bound, only files cause a `Failure`.
   if (error instanceof Failure || error instanceof NodeError) return explainError('STORAGE', error);
@@ -87,13 +93,15 @@ export function explainFailure(error: unknown, options: ReplicaOptions): NodeErr
 }
 
 /** Explains why a node cannot start from its state file. */
-export function explainState(error: unknown, file: StateFile, options: ReplicaOptions): NodeError {
+export function explainState(error: unknown, file: StateFile, options: AdviceOptions): NodeError {
   const why = describeError(error);
   const explain = (code: NodeErrorCode, ...advice: string[]) => {
     const message = [`the state file ${file.path} cannot be used: ${why}`, ...advice].join('. ');
     return new NodeError(code, message, { cause: error });
   };
   if (error instanceof NewerVersionError) return explain('STORAGE');
+  const stored = file.isIntact && !options.hasMembers ? file.peek?.() : null;
+  if (isRecord(stored) && 'membership' in stored) return needsDynamicMembers(options.uid);
   const otherDirectory = 'To begin a new cluster, give all nodes a new stateDirectory';
   if (error instanceof OtherClusterError) {
     const keepData = `To keep the data, list exactly ${error.members} in the option cluster`;
@@ -107,18 +115,14 @@ export function explainState(error: unknown, file: StateFile, options: ReplicaOp
   }
   if (error instanceof MissingStateError) {
     const keepData = 'To keep the data, move the file back, but never an older copy of it';
-    return explain('STATE_LOST', keepData, adviceToRejoin(options));
+    return explain('STATE_LOST', keepData, adviceForLostState(options));
   }
   const keepData = 'To keep the data, undo any change that you have made to the file';
-  return explain('STORAGE', keepData, adviceToRejoin(options));
+  return explain('STORAGE', keepData, adviceForLostState(options));
 }
 
 /** Explains why a node cannot start with its file of storage ids, at `path`. */
-export function explainStorageIds(
-  error: unknown,
-  path: string,
-  options: ReplicaOptions,
-): NodeError {
+export function explainStorageIds(error: unknown, path: string, options: AdviceOptions): NodeError {
   if (error instanceof Failure) {
     return explainFailure(error, options);
   }
@@ -128,7 +132,7 @@ export function explainStorageIds(
   return new NodeError('STORAGE', message, { cause: error });
 }
 
-function explainWrongStorage(error: WrongStorageError, options: ReplicaOptions): NodeError {
+function explainWrongStorage(error: WrongStorageError, options: AdviceOptions): NodeError {
   const { uid, stateDirectory } = options;
   const reset =
     'To give up the data, or if no command was ever answered, stop all nodes, and set aside the ' +
@@ -137,7 +141,7 @@ function explainWrongStorage(error: WrongStorageError, options: ReplicaOptions):
     `node ${uid} cannot vote with the files in ${stateDirectory}: ${error.message}`,
     ...(error.mayHaveVoted ? [SPLIT_BRAIN_WARNING] : []),
     `To keep the data, start ${uid} with the stateDirectory that has its latest files (${uid}.*)`,
-    adviceToRejoin(options),
+    adviceForLostState(options),
     reset,
   ];
   return new NodeError('STATE_LOST', message.join('. '), { cause: error });
@@ -148,7 +152,7 @@ export function describeMissingVote(uid: Uid, peers: readonly Uid[]): string {
   return `node ${uid} has no vote until ${formatList(peers)} can vouch for its state`;
 }
 
-function explainWait(doubt: Doubt, peers: readonly Uid[], { uid }: ReplicaOptions): NodeError {
+function explainWait(doubt: Doubt, peers: readonly Uid[], { uid }: AdviceOptions): NodeError {
   const override =
     doubt === 'new'
       ? `If ${uid} has never voted, newCluster: true`
@@ -157,7 +161,14 @@ function explainWait(doubt: Doubt, peers: readonly Uid[], { uid }: ReplicaOption
   return new NodeError('UNAVAILABLE', `${describeMissingVote(uid, peers)}. ${advice}`);
 }
 
-function adviceToRejoin({ uid, cluster }: ReplicaOptions): string {
+/** Says how to replace a node whose state is lost. */
+export function adviceForLostState({ uid, cluster, hasMembers }: AdviceOptions): string {
+  if (hasMembers) {
+    return (
+      `If the state is lost, call removeMember('${uid}') at another node, and start this one ` +
+      `under a new name, with join: true. ${RECOVERY_ADVICE}`
+    );
+  }
   const { size } = cluster;
   if (quorumOf(size) === size) return `A cluster of ${size} cannot replace a lost state`;
   return (
@@ -195,7 +206,7 @@ export function explainUnconfirmed(
   subject: string,
   result: Exclude<Outcome, { outcome: 'answered' }>,
 ): NodeError {
-  const why = result.lastWord;
+  const why = result.lastWord.replace('--join', 'the option join'); // the store's servers have flags
   // A refusal binds only its node, for now, so an earlier copy of the request may still succeed.
   if (result.outcome === 'refused' && !result.wasResent) {
     return new NodeError('REFUSED', `${subject} was refused: ${why}`);
@@ -217,8 +228,11 @@ export function explainOtherCluster(
   if (names !== ownNames) {
     return explain(
       `cluster: it began with the nodes ${names}, but the cluster of ${uid} with ${ownNames}. ` +
-        'Give all nodes the same option cluster',
+        'Give all nodes the same option cluster. To add a node, use the option join',
     );
+  }
+  if (ours.includes(WITH_MEMBERS) !== theirs.includes(WITH_MEMBERS)) {
+    return explain('option dynamicMembers: give all nodes the same');
   }
   return explain(
     'name, initial state or version of the machine: give all nodes the same machine. ' +
@@ -233,7 +247,7 @@ export function explainOtherAddress(uid: Uid, peer: Uid, ours: string, theirs: s
 }
 
 /** Explains a problem that does not stop the node. Returns null if nobody needs to act. */
-export function explainWarning(warning: ServerWarning, options: ReplicaOptions): NodeError | null {
+export function explainWarning(warning: ServerWarning, options: AdviceOptions): NodeError | null {
   const { uid } = options;
   switch (warning.kind) {
     case 'other cluster':

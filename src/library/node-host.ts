@@ -6,10 +6,12 @@ import type { Uid } from '../composable-paxos.ts';
 import type { Messenger } from '../environment.ts';
 import { JournalFile } from '../io/disk/journal-file.ts';
 import { durabilityWarning, type StateFile } from '../io/disk/state-directory.ts';
-import type { Host, RunningServer } from '../io/host/host.ts';
+import type { ClusterMembers, Host, RunningServer } from '../io/host/host.ts';
 import { openReplica } from '../io/host/open-replica.ts';
 import type { ServerWarning } from '../io/host/warnings.ts';
 import type { Turns } from '../io/turns.ts';
+import { MemberTracker } from '../io/udp/member-tracker.ts';
+import type { UdpMessenger } from '../io/udp/udp-messenger.ts';
 import type { Constructor, ReplicatedValue } from '../replicated-value.ts';
 import { findKeptLinks } from '../trace/kept-links.ts';
 import { NodeError } from './layers/api.ts';
@@ -20,6 +22,7 @@ import {
   explainStorageIds,
   explainWarning,
 } from './node-errors.ts';
+import { findMembers } from './node-members.ts';
 import {
   type OptionsWithoutMachine,
   type ParsedNodeOptions,
@@ -34,6 +37,8 @@ export interface NodeHostOwner {
   readonly onStarted?: (replica: ReplicatedValue) => void;
   /** Called in a turn, when the peers have vouched for the node. */
   readonly onVouched?: () => void;
+  /** Tests whether the node may join the cluster with this name. */
+  readonly fitsCluster?: (name: string) => boolean;
   /** Called at most once, if the server fails after `start`. Everything is released by then. */
   readonly onFailure: (error: NodeError) => void;
 }
@@ -41,6 +46,7 @@ export interface NodeHostOwner {
 export class NodeHost implements Host {
   readonly sinks = [];
   readonly findKeptLinks = findKeptLinks;
+  readonly Tracker: Host['Tracker'];
   /** Its `stateDirectory` becomes the real path once that is locked. */
   options: ParsedNodeOptions;
   /** The last warning that was passed on, or null. It may explain why a call times out. */
@@ -57,6 +63,7 @@ export class NodeHost implements Host {
   constructor(options: OptionsWithoutMachine, owner: NodeHostOwner) {
     this.options = parseNodeOptions(options);
     this.#owner = owner;
+    this.Tracker = this.options.hasMembers ? MemberTracker : undefined;
   }
 
   /** Code outside the replica must call it in one of these turns. They exist after `start`. */
@@ -70,7 +77,8 @@ export class NodeHost implements Host {
 
   /**
    * Starts an instance of `Replica`, which must have `HeartbeatLeases`. Call it once. Resolves when
-   * the replica runs, which needs no peer. Rejects with a `NodeError`, and leaves nothing open.
+   * the replica runs, which needs no peer, except to join. Rejects with a `NodeError`, and leaves
+   * nothing open.
    */
   async start<Replica extends ReplicatedValue>(Replica: Constructor<Replica>): Promise<Replica> {
     try {
@@ -118,6 +126,14 @@ export class NodeHost implements Host {
   openStateFile(stateDirectory: string): StateFile {
     this.options = { ...this.options, stateDirectory };
     return new JournalFile(stateDirectory, this.uid);
+  }
+
+  async findMembers(file: StateFile, socket: UdpMessenger): Promise<ClusterMembers | null> {
+    if (!this.options.hasMembers) return null;
+    const { fitsCluster = () => true } = this.#owner;
+    const members = await findMembers(file, this.options, fitsCluster);
+    socket.setAddresses(members.cluster);
+    return members;
   }
 
   onReady(server: RunningServer): void {

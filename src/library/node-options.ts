@@ -24,6 +24,10 @@ export type OptionsWithoutMachine = Omit<NodeOptions<unknown, unknown, unknown>,
 export interface ParsedNodeOptions extends ReplicaOptions {
   /** Null for the default. */
   readonly leaseMs: number | null;
+  /** Whether the members can change. */
+  readonly hasMembers: boolean;
+  /** Whether the node joins a running cluster if it has no state. */
+  readonly joins: boolean;
   readonly onWarning: (warning: NodeError) => void;
 }
 
@@ -34,6 +38,8 @@ const OPTION_NAMES: readonly string[] = [
   'machine',
   'key',
   'listen',
+  'dynamicMembers',
+  'join',
   'rejoin',
   'newCluster',
   'moved',
@@ -51,11 +57,13 @@ export function parseNodeOptions(options: unknown): ParsedNodeOptions {
     if (!isRecord(options)) throw invalid('the options', 'an object', options);
     checkOptionNames(options, OPTION_NAMES);
     const cluster = parseClusterOption(options['cluster']);
-    return {
+    return checkMembersOptions({
       uid: parseUid(options['uid'], cluster),
       cluster,
       listen: parseListen(options['listen']),
       stateDirectory: parseStateDirectory(options['stateDirectory']),
+      hasMembers: parseFlag(options, 'dynamicMembers'),
+      joins: parseFlag(options, 'join'),
       rejoins: checkRejoin(parseFlag(options, 'rejoin'), cluster),
       isNewCluster: parseFlag(options, 'newCluster'),
       isMoved: parseFlag(options, 'moved'),
@@ -65,7 +73,7 @@ export function parseNodeOptions(options: unknown): ParsedNodeOptions {
       faults: NO_FAULTS,
       leaseMs: parseLease(options['leaseMs']),
       onWarning: parseOnWarning(options['onWarning']),
-    };
+    });
   } catch (error) {
     throw explainError('INVALID_OPTIONS', error);
   }
@@ -119,6 +127,21 @@ function checkRejoin(rejoin: boolean, { size }: Cluster): boolean {
     `the option rejoin needs a quorum of other nodes, which a cluster of ${size} cannot have: ` +
       'start this node with the files that it had before',
   );
+}
+
+function checkMembersOptions(options: ParsedNodeOptions): ParsedNodeOptions {
+  const { hasMembers, joins, rejoins, isNewCluster, cluster } = options;
+  if (hasMembers && rejoins) {
+    throw new Error(
+      'the option rejoin cannot be used with dynamicMembers: ' +
+        'remove a node that has lost its files, and let it join under a new name',
+    );
+  }
+  if (!joins) return options;
+  if (!hasMembers) throw new Error('the option join needs dynamicMembers: true, on all nodes');
+  if (isNewCluster) throw new Error('the option join is for a running cluster: omit newCluster');
+  if (cluster.size > 1) return options;
+  throw new Error('the option join needs a running member in the option cluster: add its address');
 }
 
 function parseKey(key: unknown): KeyObject | null {

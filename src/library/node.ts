@@ -12,8 +12,10 @@ import type { Clock, Messenger } from '../environment.ts';
 import { isRequestId } from '../fields.ts';
 import { Alarm } from '../io/alarm.ts';
 import { type PoolResult, SessionPool } from '../io/client/session-pool.ts';
+import { addressesOf } from '../io/cluster.ts';
 import type { SessionRequest } from '../layers/clients/session.ts';
 import type { ClientMessage } from '../messages.ts';
+import { type MembersChange, NO_CHANGE } from '../store/messages/messages.ts';
 import { messengerWith } from '../store/messenger-with.ts';
 import { isRecord } from '../validation/shapes.ts';
 import {
@@ -23,6 +25,7 @@ import {
   type Listener,
   type LocalState,
   type Machine,
+  type Member,
   NodeError,
   type NodeOptions,
   type NodeStatus,
@@ -30,6 +33,7 @@ import {
   type RunningNode,
   type Step,
 } from './layers/api.ts';
+import { FIXED_MEMBERS } from './layers/fixed-members.ts';
 import { type Applied, parseAnswer } from './layers/json-machine.ts';
 import { ListenerQueue } from './layers/listener-queue.ts';
 import { OUT_OF_TOUCH } from './layers/local-view.ts';
@@ -44,6 +48,7 @@ import {
 import { RecentOutcomes } from './layers/recent-outcomes.ts';
 import { embeddedReplica, OWN_PROGRAM } from './layers/replica.ts';
 import { type BacklogPolicy, keepChanges, keepLatest, Subscribers } from './layers/subscribers.ts';
+import { clusterSuffixOf } from './layers/user-machine.ts';
 import { ClusterCheck } from './node-cluster-check.ts';
 import { describeMissingVote, explainTimeout, explainUnconfirmed } from './node-errors.ts';
 import { NodeHost } from './node-host.ts';
@@ -78,7 +83,7 @@ const SUBSCRIBER_CLOCK: Pick<Clock, 'now' | 'after'> = {
 
 /**
  * Starts one node of a cluster that replicates `options.machine`. Resolves once the node runs,
- * which needs no other node. Rejects with a `NodeError`, and then leaves nothing open.
+ * which needs no other node, except to join. Rejects with a `NodeError`, and leaves nothing open.
  *
  * If you pass type arguments, pass `State`, `Command` and `Result`. Leave out the others.
  */
@@ -109,6 +114,9 @@ export async function startNode(
     status: () => node.status(),
     subscribeToStatus: (listener) => node.statuses.add(checkListener(listener)),
     handOver: (uid, options) => node.handOver(uid, options),
+    listMembers: (options) => node.listMembers(options),
+    addMember: (uid, options) => node.addMember(uid, options),
+    removeMember: (uid, options) => node.removeMember(uid, options),
     close: () => node.close(),
     stopped: node.stopped,
   };
@@ -157,6 +165,7 @@ class EmbeddedNode {
         this.#replica.refreshView();
       },
       onVouched: () => this.#replica?.refreshView(),
+      fitsCluster: (name) => name.endsWith(clusterSuffixOf(this.#machine)),
       onFailure: (error) => this.#fail(error),
     });
     const machine = defineMachine(options.machine);
@@ -189,8 +198,10 @@ class EmbeddedNode {
   async start(): Promise<void> {
     const warn = (warning: NodeError) => this.#host.warn(warning);
     const { states, statuses } = this;
-    const program = { outcomes: this.#outcomes, states, statuses, warn };
-    await this.#host.start(embeddedReplica(this.#machine, program));
+    const onRemoved = () => this.#leave();
+    const program = { outcomes: this.#outcomes, states, statuses, warn, onRemoved };
+    const { hasMembers } = this.#host.options;
+    await this.#host.start(embeddedReplica(this.#machine, hasMembers, program));
     this.#clusterCheck = new ClusterCheck({
       host: this.#host,
       network: this.#network,
@@ -259,15 +270,43 @@ class EmbeddedNode {
     await this.#askMaster(`the handover to ${to}`, { type: 'transfer', to }, options);
   }
 
+  async listMembers(options: CallOptions = {}): Promise<Member[]> {
+    await this.read(options);
+    return Object.entries(this.#replica.roster)
+      .map(([uid, { address, role }]) => ({ uid, address, isVoter: role === 'voting' }))
+      .sort((a, b) => (a.uid < b.uid ? -1 : 1));
+  }
+
+  async addMember(uid: unknown, options: CallOptions = {}): Promise<void> {
+    const name = parseNodeName(uid);
+    await this.#changeMembers(`the addition of ${name}`, { vote: { [name]: null } }, options);
+  }
+
+  async removeMember(uid: unknown, options: CallOptions = {}): Promise<void> {
+    const name = parseNodeName(uid);
+    try {
+      await this.#changeMembers(`the removal of ${name}`, { remove: [name] }, options);
+    } catch (error) {
+      // A node that removes itself may stop before the master's answer arrives.
+      const isUnknown = error instanceof NodeError && error.code === 'OUTCOME_UNKNOWN';
+      if (!isUnknown || name !== this.#host.uid || this.#failure?.code !== 'REMOVED') throw error;
+    }
+  }
+
   close(): Promise<void> {
     this.#closing ??= (async () => {
       const timeout = setTimeout(() => this.#clients.giveUp(), CLOSE_TIMEOUT_MS);
       await Promise.all(this.#openCalls);
       clearTimeout(timeout);
       await this.#host.close();
-      this.#markAsStopped(null); // no effect after a failure
+      this.#markAsStopped(this.#failure);
     })();
     return this.#closing;
+  }
+
+  #changeMembers(subject: string, change: Partial<MembersChange>, options: CallOptions) {
+    if (!this.#host.options.hasMembers) throw new NodeError('INVALID_OPTIONS', FIXED_MEMBERS);
+    return this.#askMaster(subject, { type: 'change', ...NO_CHANGE, ...change }, options);
   }
 
   /**
@@ -279,7 +318,7 @@ class EmbeddedNode {
     const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = options;
     const deadlineMs = performance.now() + Math.min(timeoutMs, MAX_TIMEOUT_MS);
     await this.read(options);
-    await this.#network.open(this.#host.options.cluster).catch((error) => {
+    await this.#network.open(addressesOf(this.#replica.roster)).catch((error) => {
       throw new NodeError('UNAVAILABLE', `${subject} was not sent: ${messageOf(error)}`);
     });
     this.#throwIfStopped();
@@ -389,6 +428,14 @@ class EmbeddedNode {
         else messenger.reply(to, reply);
       },
     });
+  }
+
+  /** Closes a removed node. Its open calls may still be answered. */
+  #leave(): void {
+    const why = `node ${this.#host.uid} was removed from its cluster`;
+    this.#failure = new NodeError('REMOVED', `${why}: it can only join again under a new name`);
+    this.#host.warn(this.#failure);
+    setImmediate(() => void this.close());
   }
 
   #fail(error: NodeError): void {

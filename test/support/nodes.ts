@@ -45,7 +45,7 @@ export async function prepareNodes(t: TestContext, uids = 'ABC') {
     const directory = options.stateDirectory ?? stateDirectory;
     const hasFiles = () =>
       ['stamp', 'journal'].some((end) => existsSync(join(directory, `${uid}.${end}`)));
-    const newCluster = !startedUids.has(uid) && !options.rejoin && !hasFiles();
+    const newCluster = !startedUids.has(uid) && !options.rejoin && !options.join && !hasFiles();
     const defaults = { uid, cluster, stateDirectory, machine, newCluster, onWarning: () => {} };
     const node = await startNode({ ...defaults, ...options });
     started.push(node);

@@ -27,7 +27,7 @@ import { copyTree } from '../support/copy.ts';
 import { registryEnvironment } from '../support/environment.ts';
 import { PROJECT } from '../support/project.ts';
 import { editSource, readCodeWithoutComments, readSourceFile } from '../support/sources.ts';
-import { withDeadline } from '../support/timeouts.ts';
+import { TEST_TIMEOUT_MS, withDeadline } from '../support/timeouts.ts';
 
 const TSC = join(PROJECT, 'node_modules', '.bin', 'tsc');
 const TSX = join(PROJECT, 'node_modules', '.bin', 'tsx');
@@ -307,6 +307,17 @@ suite('The installed npm package', () => {
     }
     const kiwi = await withDeadline('the fourth booking', book('C', 'kiwi'));
     assert.equal(kiwi.line, `sorry, kiwi: ${winner.line}`);
+  });
+
+  test('runs the example that changes the members under load, and loses no command', async () => {
+    const ports = await freePorts(6);
+    const edits = ports.map((port) => [/'127\.0\.0\.1:\d+'/, `"${LOOPBACK}:${port}"`] as const);
+    const project = await initProject('operate', editSource('test/examples/operate.ts', ...edits));
+    const nodeTypes = ['--types', 'node', '--typeRoots', join(PROJECT, 'node_modules', '@types')];
+    assert.equal(await run(TSC, '--project', project, ...nodeTypes), '');
+    const options = { cwd: project, timeout: TEST_TIMEOUT_MS };
+    const { stdout } = await promisify(execFile)(process.execPath, ['main.js'], options);
+    assert.match(stdout, /^B,C,D,E,F have counted ([1-9]\d+) of \1\n$/);
   });
 
   test('can be imported by another program to run three replicas', async () => {

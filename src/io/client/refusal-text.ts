@@ -13,7 +13,7 @@ const HOW_TO_CHECK: { readonly [Type in SessionRequest['type']]?: string } = {
 
 /** Describes a refusal, and what may still come of the request. */
 export function formatRefusal(
-  { type }: SessionRequest,
+  { type }: Pick<SessionRequest, 'type'>,
   result: Refused,
   advice = HOW_TO_CHECK[type],
 ): string {

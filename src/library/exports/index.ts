@@ -6,6 +6,7 @@ export {
   type Listener,
   type LocalState,
   type Machine,
+  type Member,
   NodeError,
   type NodeErrorCode,
   type NodeOptions,

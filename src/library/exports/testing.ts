@@ -8,7 +8,7 @@ import { OuterVariableError, type UserInput } from '../simulation/machine-check.
 import { runNodes } from '../simulation/node-run.ts';
 
 const DEFAULT_RUNS = 10;
-const OPTION_NAMES = ['command', 'invariant', 'runs', 'seed'];
+const OPTION_NAMES = ['command', 'invariant', 'runs', 'seed', 'dynamicMembers'];
 
 /** The options of `simulateMachine`. */
 export interface SimulationOptions<State, Command> {
@@ -24,6 +24,8 @@ export interface SimulationOptions<State, Command> {
   readonly runs?: number | undefined;
   /** The seed of the first run. Each further run takes the next integer. The default is 1. */
   readonly seed?: number | undefined;
+  /** Whether nodes also join, are removed, and hand over. The default is false. */
+  readonly dynamicMembers?: boolean | undefined;
 }
 
 /** What has happened in all runs together. */
@@ -32,6 +34,7 @@ export interface SimulationReport {
   readonly commands: number;
   readonly restarts: number;
   readonly installedSnapshots: number;
+  readonly memberChanges: number;
 }
 
 /**
@@ -46,15 +49,16 @@ export function simulateMachine<State, const Command, Result>(
   options: SimulationOptions<NoInfer<State>, Command | Frozen<Command>>,
 ): SimulationReport {
   const definition = defineMachine(machine);
-  const { runs, firstSeed, command, invariant } = parseOptions(options);
+  const { runs, firstSeed, command, invariant, dynamicMembers } = parseOptions(options);
   const input = { initial: machine.initial, command, invariant } as UserInput;
-  const totals = { runs, commands: 0, restarts: 0, installedSnapshots: 0 };
+  const totals = { runs, commands: 0, restarts: 0, installedSnapshots: 0, memberChanges: 0 };
   for (let run = 0; run < runs; run += 1) {
     try {
-      const counts = runNodes(definition, input, firstSeed + run);
+      const counts = runNodes(definition, input, firstSeed + run, dynamicMembers);
       totals.commands += counts.commands;
       totals.restarts += counts.restarts;
       totals.installedSnapshots += counts.installedSnapshots;
+      totals.memberChanges += counts.memberChanges;
     } catch (error) {
       throw withSeed(error as Error, firstSeed + run, firstSeed);
     }
@@ -71,7 +75,9 @@ function parseOptions(options: unknown) {
   if (typeof invariant !== 'function') throw invalid('invariant must be a function');
   if (!isPositiveInteger(runs)) throw invalid('runs must be an integer from 1 up');
   if (!Number.isSafeInteger(seed)) throw invalid('seed must be an integer');
-  return { runs, firstSeed: seed as number, command, invariant };
+  const { dynamicMembers = false } = options;
+  if (typeof dynamicMembers !== 'boolean') throw invalid('dynamicMembers must be true or false');
+  return { runs, firstSeed: seed as number, command, invariant, dynamicMembers };
 }
 
 /** Returns the error for the user, which says how to repeat the failure. */

@@ -48,7 +48,7 @@ export type Step<State, Result> = {
 export interface NodeOptions<State, Command, Result> {
   /** This node's name in `cluster`: a capital letter, optionally followed by a number. */
   readonly uid: string;
-  /** The UDP address of every node, like `{ A: '127.0.0.1:4001', … }`. The same on all nodes. */
+  /** The UDP address of every node, like `{ A: '127.0.0.1:4001', … }`, the same on all founders. */
   readonly cluster: Readonly<Record<string, string>>;
   /** The directory for the node's files. It is created if necessary, and nodes may share it. */
   readonly stateDirectory: string;
@@ -57,6 +57,10 @@ export interface NodeOptions<State, Command, Result> {
   readonly key?: string | Uint8Array | undefined;
   /** The address to bind, like `0.0.0.0:4001`, if it differs from the one in `cluster`. */
   readonly listen?: string | undefined;
+  /** Lets you add and remove nodes. All nodes need it, and it cannot be omitted after a change. */
+  readonly dynamicMembers?: boolean | undefined;
+  /** A node without files asks the others in `cluster` to let it in, without a vote. It may stay. */
+  readonly join?: boolean | undefined;
   /** A node that has lost its files does not stop, but catches up and votes once it is safe. */
   readonly rejoin?: boolean | undefined;
   /** Your word that this node has never voted: it waits for a quorum, and not for all nodes. */
@@ -126,6 +130,20 @@ export interface RunningNode<State, Command, Result>
   subscribeToStatus(listener: Listener<NodeStatus>): () => void;
   /** Makes the voter `uid` master, and resolves once it is. The old master keeps running. */
   handOver(uid: string, options?: CallOptions): Promise<void>;
+  /** Resolves with the members, after every change that any node confirmed before this call. */
+  listMembers(options?: CallOptions): Promise<Member[]>;
+  /** Makes a node that has joined a voter. At that node itself, the call first catches up. */
+  addMember(uid: string, options?: CallOptions): Promise<void>;
+  /** Removes a node for good. If that node runs, it stops with the code `REMOVED`. */
+  removeMember(uid: string, options?: CallOptions): Promise<void>;
+}
+
+/** A node of the cluster. */
+export interface Member {
+  readonly uid: string;
+  readonly address: string;
+  /** False from when the node has joined until `addMember`. */
+  readonly isVoter: boolean;
 }
 
 /** A subscriber's function. If it returns a promise, the next call waits until that has settled. */
@@ -178,7 +196,7 @@ export type NodeErrorCode =
   | 'APPLY_FAILED'
   /** A read got no answer, or a command was never sent. It is safe to call again. */
   | 'UNAVAILABLE'
-  /** The command may have taken effect, or may still do so. Retry with `requestId`. */
+  /** The call may have taken effect, or may still do so. Retry a command with `requestId`. */
   | 'OUTCOME_UNKNOWN'
   /** The nodes have refused a handover or a change of members. Nothing has changed. */
   | 'REFUSED'
@@ -188,6 +206,8 @@ export type NodeErrorCode =
   | 'STOPPED'
   /** The command has taken effect, but its result was too long to keep. */
   | 'RESULT_LOST'
+  /** The node was removed from its cluster, and has stopped. */
+  | 'REMOVED'
   /** The node cannot use its address, or has trouble reaching its peers. */
   | 'NETWORK'
   /** The node cannot read or write its files. */

@@ -80,7 +80,7 @@ export function DigestComparison<TBase extends Constructor<UserMachine>>(Base: T
       const peers = [...this.#differingPeers].sort().join(' and ');
       const why = `the state of node ${this.uid} differs from that of ${peers}: ${CAUSES}`;
       const message = `${why}. ${ADVICE_FOR_TWO_STATES}`;
-      if (this.uids.length - this.#differingPeers.size < this.quorum) {
+      if (this.uids.filter((uid) => !this.#differingPeers.has(uid)).length < this.quorum) {
         throw new NodeError('DIVERGED', message, { state: this.machineState });
       }
       this.warn(new NodeError('DIVERGED', message));

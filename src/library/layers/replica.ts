@@ -8,10 +8,16 @@ import { SERVER_PREFIX } from '../../layers/clients/requests.ts';
 import { LeaderTracking } from '../../layers/clients/tracking.ts';
 import type { ClientMessage, Reply } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
-import { HeartbeatStoreReplica, keeping } from '../../store/replicas.ts';
+import type { Roster } from '../../store/messages/members-link.ts';
+import {
+  HeartbeatStoreReplica,
+  keeping,
+  MembersHeartbeatStoreReplica,
+} from '../../store/replicas.ts';
 import type { Store } from '../../store/store.ts';
 import type { LocalState, NodeError, NodeStatus } from './api.ts';
 import { DigestComparison } from './digest-comparison.ts';
+import { FixedMembers } from './fixed-members.ts';
 import { isCompleteAnswer, type JsonMachine } from './json-machine.ts';
 import { LocalView } from './local-view.ts';
 import type { MachineDefinition } from './machine-definition.ts';
@@ -27,12 +33,18 @@ const KEEP_LINKS = 1_000;
 export const OWN_PROGRAM = 'own program';
 
 /** The requests that a node takes from the network. Its peers send them as clients. */
-const OPEN_REQUESTS: readonly ClientMessage['type'][] = ['status', 'reach', 'transfer'];
+const OPEN_REQUESTS: readonly ClientMessage['type'][] = [
+  'status',
+  'reach',
+  'transfer',
+  'members',
+  'change',
+];
 
 /** Returns the replica class for a machine. The simulator passes a `Base` with smaller limits. */
 export function nodeReplica(
   definition: MachineDefinition,
-  Base: Constructor<Store & HeartbeatLeases> = keeping(HeartbeatStoreReplica, KEEP_LINKS),
+  Base: Constructor<Store & HeartbeatLeases>,
 ) {
   return LocalView(DigestComparison(UserMachine(LeaderTracking(Relay(Base)), definition)));
 }
@@ -45,11 +57,27 @@ interface Program {
   readonly states: Subscribers<LocalState<unknown>>;
   readonly statuses: Subscribers<NodeStatus>;
   warn(warning: NodeError): void;
+  /** Called in a turn, when the node is removed, and the members no longer need it. */
+  onRemoved(): void;
+}
+
+/** Returns the store's stack for a real node. */
+function storeReplica(hasMembers: boolean, program: Program): Constructor<Store & HeartbeatLeases> {
+  if (!hasMembers) return FixedMembers(keeping(HeartbeatStoreReplica, KEEP_LINKS));
+  return class MemberReplica extends keeping(MembersHeartbeatStoreReplica, KEEP_LINKS) {
+    protected override onLeft(): void {
+      program.onRemoved();
+    }
+  };
 }
 
 /** Returns the replica class of a real node. */
-export function embeddedReplica(definition: MachineDefinition, program: Program) {
-  return class EmbeddedReplica extends nodeReplica(definition) {
+export function embeddedReplica(
+  definition: MachineDefinition,
+  hasMembers: boolean,
+  program: Program,
+) {
+  return class EmbeddedReplica extends nodeReplica(definition, storeReplica(hasMembers, program)) {
     /** Other clients may send no command, so that `apply` gets the type that it expects. */
     override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
       const isNode = client === OWN_PROGRAM || client.startsWith(SERVER_PREFIX);
@@ -61,15 +89,19 @@ export function embeddedReplica(definition: MachineDefinition, program: Program)
       this.refuseClient(client, message.requestId, provisionalRefusal(why));
     }
 
-    /** The address of each member. */
-    get addresses(): Readonly<Record<Uid, string>> {
-      return this.environment.places ?? {};
+    /** The members. Until the first change, they are the founders, at the configured addresses. */
+    get roster(): Roster {
+      const { places = {} } = this.environment;
+      const founder = (uid: Uid) => [uid, { address: places[uid] ?? '', role: 'voting' }] as const;
+      const known = this.configuredServers.filter((uid) => uid in places);
+      return this.chain.membership?.members ?? Object.fromEntries(known.map(founder));
     }
 
     /** Tells how this node is set up, so that a node that it ignores can find out why. */
     protected override reply(client: ClientAddress, message: Reply): void {
       if (message.type !== 'status_report') return super.reply(client, message);
-      const node = { clusterName: this.cluster, addresses: this.addresses };
+      const addresses = Object.entries(this.roster).map(([uid, { address }]) => [uid, address]);
+      const node = { clusterName: this.cluster, addresses: Object.fromEntries(addresses) };
       super.reply(client, { ...message, node });
     }
 

@@ -28,15 +28,23 @@ interface NodeLogOnDisk extends LogOnDisk {
   readonly digest: string;
 }
 
+/** A part of a cluster's name if its members can change. */
+export const WITH_MEMBERS = ' with members';
+
+/** Returns the end of the name of a cluster with this machine, in this version. */
+export function clusterSuffixOf({ id, version }: MachineDefinition): string {
+  // A cluster's name has no digits after the names of its servers.
+  const digest = formatHash(freezeJson([id, version], 'machine').hash);
+  return ` of ${digest.replace(/[0-9]/g, (digit) => 'ghijklmnop'.charAt(Number(digit)))}`;
+}
+
 /** Replicates `definition` instead of keys and values. `Base` must include `Store`. */
 export function UserMachine<TBase extends Constructor<Store>>(
   Base: TBase,
   definition: MachineDefinition,
 ) {
-  const { id, version } = definition;
-  // A cluster's name has no digits after the names of its servers.
-  const digest = formatHash(freezeJson([id, version], 'machine').hash);
-  const suffix = digest.replace(/[0-9]/g, (digit) => 'ghijklmnop'.charAt(Number(digit)));
+  const { id } = definition;
+  const suffix = clusterSuffixOf(definition);
 
   return class UserMachine extends Base {
     protected override createMachine(): StateMachine {
@@ -59,7 +67,8 @@ export function UserMachine<TBase extends Constructor<Store>>(
 
     /** The suffix makes this replica reject peers with another machine or version. */
     override get cluster(): string {
-      return `${super.cluster} of ${suffix}`;
+      // A name with all three modes and the suffix would be longer than a message allows.
+      return super.cluster.replace(` with a store${WITH_MEMBERS}`, WITH_MEMBERS) + suffix;
     }
 
     /** Leaves out the machine's version, because a retry may come after an upgrade. */

@@ -7,6 +7,7 @@ import { isLease, isUpdate, parseRequestId, type RequestId } from '../../chain.t
 import type { Uid } from '../../composable-paxos.ts';
 import { MAX_ANSWER_LENGTH } from '../../store/machine/state-machine.ts';
 import { unbatchLink } from '../../store/messages/links.ts';
+import { isMembersLink } from '../../store/messages/members-link.ts';
 import type { AnsweredReply } from '../../store/messages/messages.ts';
 import type { EventOf } from '../../trace/events.ts';
 import type { LocalState } from '../layers/api.ts';
@@ -31,7 +32,10 @@ export class AgreedOrder {
   readonly #results = new Map<RequestId, unknown>();
   /** The number of each caller's latest request that has taken effect. */
   readonly #latestNumbers = new Map<string, number>();
+  /** The instance of the latest change of members; 0 if there was none. */
+  #changedIn = 0;
   commandCount = 0;
+  changeCount = 0;
 
   constructor(machine: MachineCheck, initial: unknown) {
     this.#machine = machine;
@@ -75,6 +79,10 @@ export class AgreedOrder {
       state = output.state;
       this.#results.set(link.request, output.result);
       this.commandCount += 1;
+    }
+    if (isMembersLink(value) && value.of === this.#changedIn) {
+      this.#changedIn = instanceNumber;
+      this.changeCount += 1;
     }
     this.#states.push(state);
     this.#holders.push(isLease(value) ? value.lease : this.holderAfter(instanceNumber - 1));

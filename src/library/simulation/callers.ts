@@ -10,6 +10,7 @@ import { ClientSession, type Outcome } from '../../layers/clients/session.ts';
 import type { ClientMessage } from '../../messages.ts';
 import { hasQuorumOfAccurateClocks } from '../../simulator/checks/clock-assumptions.ts';
 import { sessionIdOf } from '../../simulator/clients/clients.ts';
+import { currentMembers, hasQuorumOfDisks } from '../../simulator/clients/members-clients.ts';
 import type { Schedule } from '../../simulator/schedules/actions.ts';
 import { Random } from '../../simulator/world/random.ts';
 import type { World } from '../../simulator/world/world.ts';
@@ -25,6 +26,8 @@ const RETRY_PROBABILITY = 0.7;
 const PAUSE_EXPONENTS = [0, 3.9] as const;
 /** The range of time-outs while there are faults, as exponents: 3 ms to 5 s. */
 const TIMEOUT_EXPONENTS = [0.5, 3.7] as const;
+/** The time for a call after the faults. A removed master's lease may have to expire first. */
+const MEMBERS_PATIENCE_MS = 30_000;
 
 /** What the callers of one run share. */
 export interface CallerContext {
@@ -91,7 +94,7 @@ export class Caller {
       if (world.nowMs >= schedule.healMs) return;
       const call = retry ?? this.#newCall(random.chance(READ_PROBABILITY));
       const timeoutMs = random.powerOfTen(...TIMEOUT_EXPONENTS);
-      this.#call(call, random.pick(world.uids), timeoutMs, (isAnswered) => {
+      this.#call(call, random.pick(membersOf(world)), timeoutMs, (isAnswered) => {
         const retries = !isAnswered && call.value !== READ && random.chance(RETRY_PROBABILITY);
         this.#callSoon(retries ? { ...call, requestId: this.#requestId } : null);
       });
@@ -99,10 +102,15 @@ export class Caller {
   }
 
   #callAfterFaults(uid: Uid): void {
-    const { schedule, report } = this.#context;
-    this.#call(this.#newCall(false), uid, schedule.patienceMs, (isAnswered) => {
+    const { world, schedule, report } = this.#context;
+    const isMember = () => membersOf(world).includes(uid) && !world.machine(uid).disk.isLost;
+    const hasMembers = schedule.founders !== undefined;
+    if (hasMembers && !isMember()) return;
+    const timeoutMs = hasMembers ? MEMBERS_PATIENCE_MS : schedule.patienceMs;
+    this.#call(this.#newCall(false), uid, timeoutMs, (isAnswered) => {
       if (isAnswered || !hasQuorumOfAccurateClocks(schedule)) return;
-      report(`node ${uid} gave no answer in ${schedule.patienceMs} ms, after all faults had ended`);
+      if (hasMembers && !(isMember() && hasQuorumOfDisks(world))) return;
+      report(`node ${uid} gave no answer in ${timeoutMs} ms, after all faults had ended`);
     });
   }
 
@@ -153,4 +161,9 @@ export class Caller {
       order.checkLocalState(localState)
     );
   }
+}
+
+function membersOf(world: World): readonly Uid[] {
+  const { voters, others } = currentMembers(world);
+  return [...voters, ...others];
 }

@@ -1,4 +1,4 @@
-/** Runs three nodes with a user's machine under one schedule of faults. */
+/** Runs a cluster of nodes with a user's machine under one schedule of faults. */
 
 import type { RequestId } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
@@ -6,6 +6,7 @@ import { run } from '../../simulator/run.ts';
 import { isClientOperation, type Schedule } from '../../simulator/schedules/actions.ts';
 import { FAULT } from '../../simulator/schedules/fault-names.ts';
 import { isProbeAction } from '../../simulator/schedules/load.ts';
+import { generateMembersSchedule } from '../../simulator/schedules/members-schedule.ts';
 import { generateSchedule } from '../../simulator/schedules/schedule.ts';
 import type { ReplicaClass } from '../../simulator/world/machine.ts';
 import { Random } from '../../simulator/world/random.ts';
@@ -24,6 +25,7 @@ import { Caller } from './callers.ts';
 import { MachineCheck, type UserInput } from './machine-check.ts';
 import { SubscriberCheck } from './subscriber-check.ts';
 
+/** The number of founders. */
 const NODES = 3;
 const CALLERS_PER_NODE = 3;
 const SECONDS = 60;
@@ -57,14 +59,20 @@ export interface RunCounts {
   commands: number;
   restarts: number;
   installedSnapshots: number;
+  memberChanges: number;
 }
 
 /** Runs one seed. Throws if the user's code fails, or if a node does. */
-export function runNodes(definition: MachineDefinition, input: UserInput, seed: number): RunCounts {
-  const schedule = scheduleFor(seed);
+export function runNodes(
+  definition: MachineDefinition,
+  input: UserInput,
+  seed: number,
+  hasMembers: boolean,
+): RunCounts {
+  const schedule = scheduleFor(seed, hasMembers);
   const check = new MachineCheck(definition, input, seed);
   const order = new AgreedOrder(check, definition.initial.value);
-  const counts = { commands: 0, restarts: -NODES, installedSnapshots: 0 };
+  const counts = { commands: 0, restarts: -schedule.uids.length, installedSnapshots: 0 };
   const callers = new Map<string, Caller>();
   const faults: string[] = [];
   const report = (why: string) => void faults.push(why);
@@ -91,21 +99,27 @@ export function runNodes(definition: MachineDefinition, input: UserInput, seed: 
   };
   const checked = { ...definition, apply: check.apply.bind(check) };
   const broken = (Base: ReplicaClass) => simulatedNode(checked, Base, order, subscribers, report);
-  const { violation } = run(schedule, { ...NODE_VARIANT, broken }, observe);
+  const { violation } = run(schedule, { ...NODE_VARIANT, members: hasMembers, broken }, observe);
   check.repeatAllSteps();
   if (check.failure !== null) throw check.failure;
   if (violation !== null) report(`${violation.why} (${formatViolationLocation(violation)})`);
   subscribers.checkAtEnd();
   if (order.commandCount === 0) report('no command was applied');
   if (faults.length > 0) throw new Error(`${faults[0]}\n${NOT_THE_MACHINE}`);
-  return { ...counts, commands: order.commandCount };
+  return { ...counts, commands: order.commandCount, memberChanges: order.changeCount };
 }
 
 /** Generates a schedule without the store's clients. `apply` never sees the probes that remain. */
-function scheduleFor(seed: number): Schedule {
+function scheduleFor(seed: number, hasMembers: boolean): Schedule {
   const random = new Random(seed, 'mix');
   const faults = OPTIONAL_FAULTS.filter(() => random.chance(FAULT_PROBABILITY));
-  const schedule = generateSchedule(seed, NODES, SECONDS, [FAULT.crashes, ...faults]);
+  const schedule = hasMembers
+    ? generateMembersSchedule(seed, NODES, SECONDS, [
+        FAULT.crashes,
+        FAULT.masterTransfers,
+        ...faults,
+      ])
+    : generateSchedule(seed, NODES, SECONDS, [FAULT.crashes, ...faults]);
   const actions = schedule.actions.filter((action) =>
     action.do === 'submit' ? isProbeAction(action) : !isClientOperation(action),
   );

@@ -1,6 +1,7 @@
 /** Finds a server's place in a cluster whose members may have changed since its cluster file. */
 
 import { describeError, Failure } from '../../io/cli/failure.ts';
+import { findFounders } from '../../io/client/join.ts';
 import { type Address, addressOf, parseAddress } from '../../io/cluster.ts';
 import { readStateOnDisk } from '../../io/disk/read-state.ts';
 import type { StateFile } from '../../io/disk/state-directory.ts';
@@ -43,19 +44,15 @@ export async function findMembers(
   file: StateFile,
   options: ExtendedOptions,
 ): Promise<FoundMembers> {
-  const { uid, cluster, hasMembers, listen } = options;
-  const configured = { founders: [...cluster.keys()], cluster };
-  if (!hasMembers) return configured;
+  const { cluster, hasMembers } = options;
+  if (!hasMembers) return { founders: [...cluster.keys()], cluster };
   const checks = checksFor(options);
   const stored = loadState(file, options);
-  if (options.join === null) {
-    const hasSavedMembers = stored !== null && isRecord(stored['membership']);
-    return { ...configured, ...checks, ...(hasSavedMembers && { founders: foundersIn(stored) }) };
-  }
-  if (stored === null)
-    return { ...(await join(options, listen ?? addressOf(cluster, uid))), ...checks };
+  const founders = findFounders(stored, cluster, /* hasJoined */ options.join !== null);
+  if (options.join === null) return { founders, cluster, ...checks };
+  if (stored === null) return { ...(await join(options.join, options)), ...checks };
   return {
-    founders: foundersIn(stored),
+    founders,
     cluster,
     ...checks,
     describeIgnoredJoin: (replica) => describeIgnoredJoin(replica, options),
@@ -84,9 +81,4 @@ function loadState(file: StateFile, options: ExtendedOptions): Record<string, un
   } catch (error) {
     throw explainUnusableState(error, file, options);
   }
-}
-
-/** Returns a saved state's `members`, which never change. */
-function foundersIn({ members }: Record<string, unknown>): ClusterMembers['founders'] {
-  return Array.isArray(members) ? members : [];
 }

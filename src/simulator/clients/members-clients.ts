@@ -7,7 +7,7 @@
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Outcome } from '../../layers/clients/session.ts';
 import { splitByVotingRight, type VotersAndNonVoters } from '../../store/messages/members-link.ts';
-import type { MembersChange } from '../../store/messages/messages.ts';
+import { type MembersChange, NO_CHANGE } from '../../store/messages/messages.ts';
 import { placeholderAddresses } from '../world/machine.ts';
 import { Random } from '../world/random.ts';
 import type { World } from '../world/world.ts';
@@ -16,7 +16,6 @@ import { createClientSession } from './clients.ts';
 const TIMEOUT_MS = 8_000;
 /** The kinds of change to pick from. `add` is listed twice, so that it is twice as likely. */
 const CHANGE_KINDS = ['add', 'add', 'promote', 'remove', 'replace one', 'replace all'] as const;
-const NO_CHANGE: MembersChange = { remove: [], vote: {}, join: {}, follow: {}, isForced: false };
 
 /**
  * Returns the current members, according to the running server that is furthest ahead. `used` lists

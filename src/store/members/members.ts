@@ -233,7 +233,11 @@ export function Members<TBase extends Constructor<PeerProgress>>(Base: TBase) {
       if (!this.isRemoved || this.#hasLeft) return;
       this.#hasLeft = true;
       this.traceMembers('left');
+      this.onLeft();
     }
+
+    /** Hook: called once this server is removed, and the members no longer need it. */
+    protected onLeft(): void {}
 
     /** Hook: called once a quorum of the new members has saved the change of members. */
     protected onChangeDurable(_changeInstance: number): void {}

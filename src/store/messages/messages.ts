@@ -352,6 +352,13 @@ export type ChosenId = StorePeerMessages['chosen_id'];
 export type ChangeMessage = StoreClientMessages['change'];
 /** A membership change without the fields of the message around it. */
 export type MembersChange = Omit<ChangeMessage, 'type' | 'requestId'>;
+export const NO_CHANGE: MembersChange = {
+  remove: [],
+  vote: {},
+  join: {},
+  follow: {},
+  isForced: false,
+};
 export type AddressesByUid = ChangeMessage['vote'];
 export type AnsweredReply = StoreReplies['answered'];
 export type FoundReply = StoreReplies['found'];

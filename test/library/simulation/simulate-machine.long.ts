@@ -15,6 +15,12 @@ test('nodes answer correctly under faults, and a harmless cache or clock raises 
   assert.ok(commands > 300 && restarts > 30 && installedSnapshots > 3, 'too little has happened');
 });
 
+test('nodes answer correctly while the members change', () => {
+  const options = { seed: FIRST_SEED, runs: seeds(2).length, dynamicMembers: true };
+  const { commands, memberChanges } = simulate(returning(String), options);
+  assert.ok(commands > 50 && memberChanges > 1, 'too little has happened');
+});
+
 test('simulateMachine passes losses that change no answer, and a reused command', () => {
   const command = { job: { id: 0 }, note: undefined };
   const apply = (state: { n: number; owner?: string }, { job }: typeof command) => ({

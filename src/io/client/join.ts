@@ -1,0 +1,104 @@
+/** Joining: a new server acts as a client to have itself added to a running cluster. */
+
+import type { KeyObject } from 'node:crypto';
+import type { Uid } from '../../composable-paxos.ts';
+import type { Outcome } from '../../layers/clients/session.ts';
+import { newNameFor } from '../../layers/lost-disk/new-name.ts';
+import { foundersOf } from '../../messages.ts';
+import { type MembersReply, NO_CHANGE } from '../../store/messages/messages.ts';
+import { isRecord } from '../../validation/shapes.ts';
+import { type Address, addressesOf, type Cluster, formatAddress } from '../cluster.ts';
+import type { ClusterMembers } from '../host/host.ts';
+import { createEnvelope } from '../udp/encrypted-envelope.ts';
+import { AsyncClient } from './async-client.ts';
+import { ClientNetwork } from './client-network.ts';
+
+export const MEMBERS_TIMEOUT_MS = 5_000;
+export const JOIN_TIMEOUT_MS = 35_000;
+
+type Unanswered = Exclude<Outcome, { outcome: 'answered' }>;
+
+/** Why a server could not join. */
+export type JoinProblem =
+  | { readonly kind: 'no member list'; readonly result: Unanswered }
+  | { readonly kind: 'name taken'; readonly freeName: Uid }
+  | { readonly kind: 'not confirmed'; readonly result: Unanswered };
+
+/** A server that wants to join. */
+export interface Joiner {
+  readonly uid: Uid;
+  readonly address: Address;
+  /** The addresses of some members. */
+  readonly cluster: Cluster;
+  readonly key: KeyObject | null;
+  /** The member to ask first, and whether another one may send the member list. */
+  readonly contact: Uid;
+  readonly mayMove: boolean;
+  /** Whether the server is never to vote. */
+  readonly isPassive: boolean;
+  /** Throws unless the server fits the cluster with this name. */
+  checkClusterName(name: string): void;
+  /** Returns the error to throw. */
+  explain(problem: JoinProblem): Error;
+}
+
+/** Adds a server as a non-voting member. Resolves when a quorum has saved the change. */
+export async function joinCluster(joiner: Joiner): Promise<ClusterMembers> {
+  const { uid, address, cluster } = joiner;
+  const peers = new Map([...cluster].filter(([to]) => to !== uid));
+  const network = await ClientNetwork.open(peers, createEnvelope(joiner.key), () => {});
+  try {
+    const client = new AsyncClient(network);
+    const { server, report } = await fetchMembers(client, joiner);
+    const { clusterName, members, freeFrom } = report;
+    joiner.checkClusterName(clusterName);
+    const existing = members[uid];
+    if (existing && (existing.role === 'voting' || existing.address !== formatAddress(address))) {
+      const freeName = freeFrom ? `${uid[0]}${freeFrom}` : newNameFor(uid, Object.keys(members));
+      throw joiner.explain({ kind: 'name taken', freeName });
+    }
+    // Always commit a new join request to the log, even if the report already lists this server as
+    // a non-voter after an interrupted attempt. The report may be stale: this server may have
+    // become a voter since, and then lost its disk. Only the current membership proves that it
+    // never voted.
+    await requestJoin(client, server, joiner);
+    return {
+      founders: foundersOf(clusterName),
+      cluster: new Map([...cluster, ...addressesOf(members), [uid, address]]),
+      isLetIn: true,
+    };
+  } finally {
+    network.close();
+  }
+}
+
+/**
+ * Returns the founders of a server that does not have to join. Once it has joined, or has saved a
+ * change, its configuration may list other servers, so the founders come from its `stored` state.
+ */
+export function findFounders(stored: unknown, cluster: Cluster, hasJoined: boolean): Uid[] {
+  if (!isRecord(stored) || !(hasJoined || isRecord(stored['membership']))) {
+    return [...cluster.keys()];
+  }
+  return Array.isArray(stored['members']) ? stored['members'] : [];
+}
+
+async function fetchMembers(client: AsyncClient, joiner: Joiner) {
+  const options = {
+    server: joiner.contact,
+    timeoutMs: MEMBERS_TIMEOUT_MS,
+    mayMove: joiner.mayMove,
+  };
+  const result = await client.sendRequest({ type: 'members' }, options);
+  if (result.outcome !== 'answered') throw joiner.explain({ kind: 'no member list', result });
+  return { server: result.server, report: result.reply as MembersReply };
+}
+
+async function requestJoin(client: AsyncClient, server: Uid, joiner: Joiner): Promise<void> {
+  const { uid, address, isPassive } = joiner;
+  const ownEntry = { [uid]: formatAddress(address) };
+  const change = { ...NO_CHANGE, ...(isPassive ? { follow: ownEntry } : { join: ownEntry }) };
+  const options = { server, timeoutMs: JOIN_TIMEOUT_MS, mayMove: true };
+  const result = await client.sendRequest({ type: 'change', ...change }, options);
+  if (result.outcome !== 'answered') throw joiner.explain({ kind: 'not confirmed', result });
+}
