@@ -162,5 +162,8 @@ for (const release of releasesWith('node')) {
     assert.deepEqual(await node.read(PATIENT), { seats: ['plum', 'pear'] });
     await node.propose('fig', PATIENT);
     assert.ok(revision > 0 && node.readStale().revision > revision, 'the revision has not grown');
+    await node.close();
+    const dynamic = await start('A', machine, { dynamicMembers: true });
+    assert.deepEqual(await dynamic.read(PATIENT), { seats: ['plum', 'pear', 'fig'] });
   });
 }

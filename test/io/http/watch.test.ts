@@ -408,7 +408,7 @@ suite('a watcher', () => {
     await watch(server, '/watch');
     assert.equal((await server.request('GET', '/watch')).status, 503);
     const { text } = await server.request('GET', '/metrics');
-    assert.deepEqual(text.match(/(?<=route="\/watch",).*/g), [
+    assert.deepEqual(text.match(/(?<=requests_total.*route="\/watch",).*/g), [
       'status="200"} 2',
       'status="503"} 1',
     ]);
