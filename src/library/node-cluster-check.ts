@@ -20,7 +20,8 @@ interface WaitingNode {
   readonly host: NodeHost;
   readonly network: NodeNetwork;
   readonly clusterName: string;
-  waitsFor(): readonly Uid[];
+  /** The peers that have not vouched for the node; or all peers, if it has heard from none. */
+  missedPeers(): readonly Uid[];
 }
 
 export class ClusterCheck {
@@ -28,7 +29,7 @@ export class ClusterCheck {
   readonly #requestId = `${newClientId()}-1-1`; // CLIENT-INSTANCE-COUNTER
   #alarm: Alarm | null = null;
 
-  /** Asks the peers again and again, until the node waits for none, or until `stop`. */
+  /** Asks the peers again and again, until the node misses none, or until `stop`. */
   constructor(node: WaitingNode) {
     this.#node = node;
     this.#askLater();
@@ -42,7 +43,7 @@ export class ClusterCheck {
   receive(peer: Uid, reply: Reply): boolean {
     if (reply.requestId !== this.#requestId || reply.type !== 'status_report') return false;
     const { host, clusterName } = this.#node;
-    if (reply.node === undefined || !this.#node.waitsFor().includes(peer)) return true;
+    if (reply.node === undefined || !this.#node.missedPeers().includes(peer)) return true;
     const { uid, cluster } = host.options;
     const address = formatAddress(addressOf(cluster, uid));
     const expected = reply.node.addresses[uid] ?? address;
@@ -55,7 +56,7 @@ export class ClusterCheck {
   }
 
   #askLater(): void {
-    if (this.#node.waitsFor().length === 0) return;
+    if (this.#node.missedPeers().length === 0) return;
     this.#alarm = new Alarm(ASK_INTERVAL_MS, () => {
       void this.#ask();
       this.#askLater();
@@ -64,10 +65,10 @@ export class ClusterCheck {
 
   async #ask(): Promise<void> {
     const { host, network } = this.#node;
-    if (this.#node.waitsFor().length === 0) return;
+    if (this.#node.missedPeers().length === 0) return;
     // A lookup that fails has a warning of its own.
     const opened = await network.open(host.options.cluster).catch(() => null);
-    for (const peer of this.#node.waitsFor()) {
+    for (const peer of this.#node.missedPeers()) {
       opened?.send(peer, { type: 'status', requestId: this.#requestId });
     }
   }

@@ -105,7 +105,8 @@ export function explainState(error: unknown, file: StateFile, options: AdviceOpt
   const otherDirectory = 'To begin a new cluster, give all nodes a new stateDirectory';
   if (error instanceof OtherClusterError) {
     const keepData = `To keep the data, list exactly ${error.members} in the option cluster`;
-    return explain('OTHER_MACHINE', keepData, otherDirectory);
+    const wasWrong = 'If only this node had a wrong cluster, give it alone a new stateDirectory';
+    return explain('OTHER_MACHINE', keepData, wasWrong, otherDirectory);
   }
   const keepFiles = 'To keep the data, open it only with the program and options that wrote it';
   if (error instanceof FatalStateError) return explain('OTHER_MACHINE', keepFiles, otherDirectory);
@@ -157,7 +158,7 @@ function explainWait(doubt: Doubt, peers: readonly Uid[], { uid }: AdviceOptions
     doubt === 'new'
       ? `If ${uid} has never voted, newCluster: true`
       : 'If its files are the latest, and no backup, moved: true';
-  const advice = `Start all nodes. ${override} lets it wait only for a quorum`;
+  const advice = `Start all nodes, with the same option cluster. ${override} lets it wait only for a quorum`;
   return new NodeError('UNAVAILABLE', `${describeMissingVote(uid, peers)}. ${advice}`);
 }
 
@@ -227,8 +228,8 @@ export function explainOtherCluster(
   const [ownNames, names] = [ours, theirs].map((name) => foundersOf(name).join(', '));
   if (names !== ownNames) {
     return explain(
-      `cluster: it began with the nodes ${names}, but the cluster of ${uid} with ${ownNames}. ` +
-        'Give all nodes the same option cluster. To add a node, use the option join',
+      `cluster: ${source} has the founders ${names}, and ${uid} has ${ownNames}. Give all nodes ` +
+        'the same option cluster. To add a node, use the options dynamicMembers and join',
     );
   }
   if (ours.includes(WITH_MEMBERS) !== theirs.includes(WITH_MEMBERS)) {

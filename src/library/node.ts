@@ -206,7 +206,10 @@ class EmbeddedNode {
       host: this.#host,
       network: this.#network,
       clusterName: this.#replica.cluster,
-      waitsFor: () => this.#waitsFor,
+      missedPeers: () => {
+        const { heardMs, peers } = this.#replica;
+        return peers.every((peer) => heardMs[peer] === null) ? peers : this.#waitsFor;
+      },
     });
   }
 
@@ -267,6 +270,9 @@ class EmbeddedNode {
 
   async handOver(uid: unknown, options: CallOptions = {}): Promise<void> {
     const to = parseNodeName(uid);
+    if (!this.#host.options.hasMembers && !this.#replica.uids.includes(to)) {
+      throw new NodeError('REFUSED', `${to} has no vote: the option cluster does not list it`);
+    }
     await this.#askMaster(`the handover to ${to}`, { type: 'transfer', to }, options);
   }
 

@@ -359,7 +359,7 @@ suite('NodeHost warns', () => {
     await Promise.all(nodes.map(({ server }) => server.start(Replica)));
     isNodeError(
       'OTHER_MACHINE',
-      /A ignores B, which has another cluster: .* A, B, but/,
+      /A ignores B, which has another cluster: B has the founders A, B, and/,
     )(await nodes[0]?.warning);
   });
 

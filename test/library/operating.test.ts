@@ -18,7 +18,7 @@ test('handOver at any node makes the named node master, with a higher masterSinc
     token = masterSince;
   }
   assert.equal(await b.propose(1, PATIENT), 1);
-  await assertFails(c.handOver('D', PATIENT), 'REFUSED', /D has no vote/);
+  for (const node of [a, c]) await assertFails(node.handOver('D'), 'REFUSED', /D has no vote/);
   await assertFails(c.handOver('nobody'), 'INVALID_OPTIONS');
   await Promise.all([a.close(), b.close()]);
   await assertFails(c.handOver('A', { timeoutMs: 1 }), 'UNAVAILABLE');

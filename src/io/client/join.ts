@@ -94,11 +94,20 @@ async function fetchMembers(client: AsyncClient, joiner: Joiner) {
   return { server: result.server, report: result.reply as MembersReply };
 }
 
+async function findMaster(client: AsyncClient, server: Uid): Promise<Uid | null> {
+  const options = { server, timeoutMs: MEMBERS_TIMEOUT_MS, mayMove: false };
+  const result = await client.sendRequest({ type: 'status' }, options);
+  const reply = result.outcome === 'answered' ? result.reply : null;
+  return reply?.type === 'status_report' ? reply.master : null;
+}
+
 async function requestJoin(client: AsyncClient, server: Uid, joiner: Joiner): Promise<void> {
   const { uid, address, isPassive } = joiner;
   const ownEntry = { [uid]: formatAddress(address) };
   const change = { ...NO_CHANGE, ...(isPassive ? { follow: ownEntry } : { join: ownEntry }) };
-  const options = { server, timeoutMs: JOIN_TIMEOUT_MS, mayMove: true };
+  // A redirect would send a second copy, after which no refusal is definite.
+  const master = await findMaster(client, server);
+  const options = { server: master ?? server, timeoutMs: JOIN_TIMEOUT_MS, mayMove: true };
   const result = await client.sendRequest({ type: 'change', ...change }, options);
   if (result.outcome !== 'answered') throw joiner.explain({ kind: 'not confirmed', result });
 }

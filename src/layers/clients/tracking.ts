@@ -28,6 +28,9 @@ interface Term {
   readonly since: number | null;
 }
 
+/** A term that ends by a failure lasts longer than this, as the lease must first run out. */
+const MIN_TERM_MS = 100;
+
 /** Adds the master's term to status reports. Needs `MasterLeases` and `ClientAnswers` below it. */
 export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base: TBase) {
   const hasRenewals = !('sendsHeartbeats' in Base);
@@ -38,6 +41,7 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
     /** The id of the latest lease in the chain. */
     #leaseId: LinkId | undefined;
     #masterChanges = 0;
+    #changedAtMs = Number.NEGATIVE_INFINITY;
 
     override start(): void {
       super.start();
@@ -66,7 +70,14 @@ export function LeaderTracking<TBase extends Constructor<Leases & Answers>>(Base
         : link !== null || isOwn;
       this.#term = this.#newTerm(isStartKnown ? this.instanceNumber - 1 : null);
       const mayBeSameTerm = hasRenewals && isSameHolder && !isStartKnown;
-      if (lease !== null && !mayBeSameTerm) this.#masterChanges += 1;
+      if (lease !== null && !mayBeSameTerm) this.#countChange();
+    }
+
+    /** A server that catches up sees old elections in quick succession, and counts them as one. */
+    #countChange(): void {
+      const now = this.environment.clock.now();
+      if (now - this.#changedAtMs >= MIN_TERM_MS) this.#masterChanges += 1;
+      this.#changedAtMs = now;
     }
 
     #newTerm(since: number | null): Term | null {
