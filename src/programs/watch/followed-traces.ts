@@ -59,6 +59,7 @@ export class FollowedTraces {
   /** The comma-separated paths of the traces without an event, and when that list last changed. */
   #emptyPaths = '';
   #emptySinceMs = 0;
+  #waitingNote = '';
 
   /** `now` is the wall clock that timestamps the events. */
   constructor(paths: readonly string[], follower: TraceFollower, now: () => number = Date.now) {
@@ -70,6 +71,11 @@ export class FollowedTraces {
   /** One message for each excluded trace, which says why it is excluded. */
   get exclusionMessages(): readonly string[] {
     return [...this.#excluded.values()].map(({ message }) => message);
+  }
+
+  /** The note about the traces that still have no event, or `''`. The follower gets it once. */
+  get waitingNote(): string {
+    return this.#waitingNote;
   }
 
   /**
@@ -165,8 +171,9 @@ export class FollowedTraces {
     if (emptyPaths !== this.#emptyPaths) this.#emptySinceMs = this.#now();
     this.#emptyPaths = emptyPaths;
     const isOverdue = this.#now() - this.#emptySinceMs > EMPTY_NOTE_AFTER_MS;
-    if (emptyPaths !== '' && isOverdue)
-      this.#reportOnce(`waiting for the first event in ${emptyPaths}`);
+    const isWaiting = emptyPaths !== '' && isOverdue;
+    this.#waitingNote = isWaiting ? `waiting for the first event in ${emptyPaths}` : '';
+    if (isWaiting) this.#reportOnce(this.#waitingNote);
   }
 
   /** Passes a note to the follower, unless it was passed before. */

@@ -40,6 +40,11 @@ export interface Caption {
   readonly mood: CaptionEmphasis;
 }
 
+/** Whether a caption reports a fault, such as a crash or a violated invariant. */
+export function isFault({ mood }: Caption): boolean {
+  return mood === 'alarm';
+}
+
 /** Writes the captions. Pass the turns in order, because a caption depends on earlier ones. */
 export class CaptionWriter {
   readonly #started: Set<Uid>;

@@ -3,6 +3,7 @@
  */
 
 import type { Uid } from '../../composable-paxos.ts';
+import { isFault } from './captions.ts';
 import type { Arrow, Diagram, RoleSpan } from './diagram.ts';
 import { arrowKindOf } from './filter.ts';
 import type { Layout } from './layout.ts';
@@ -205,8 +206,8 @@ export function drawOverview(layout: Layout, palette: Palette): SvgPart {
 type TimeToX = (ms: number) => number;
 
 /**
- * Draws one server's line of the overview: its roles over time, and a star for each value that it
- * was the first to learn.
+ * Draws one server's line of the overview: its roles over time, a star for each value that it
+ * was the first to learn, and a cross for each fault.
  */
 function drawServerTimeline(
   uid: Uid,
@@ -232,7 +233,10 @@ function drawServerTimeline(
     .filter((row) => row.uid === uid)
     .filter(({ phrases }) => phrases.some(({ icon }) => icon === 'star'))
     .map(({ atMs }) => drawIcon('star', timeToX(atMs), y, diagram, palette));
-  return [...bars, ...stars].join('');
+  const crosses = rows
+    .filter((row) => row.uid === uid && row.phrases.some(isFault))
+    .map(({ atMs }) => drawCross(timeToX(atMs), y, palette.trouble));
+  return [...bars, ...stars, ...crosses].join('');
 }
 
 /** Frames the time range that the drawn rows cover, unless that is the whole run. */

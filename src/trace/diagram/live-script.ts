@@ -36,7 +36,10 @@ class LivePage {
     // The "newest" hyperlink is shown while the view does not follow the newest row.
     page.byId('newest').addEventListener('click', (event) => {
       event.preventDefault();
-      this.#goToEnd();
+      this.#followNewestRow();
+    });
+    document.addEventListener('keydown', ({ key }) => {
+      if (key === 'Escape' && this.#isFollowing) this.#followNewestRow();
     });
     this.#tabChannel.addEventListener('message', () => {
       this.#isOnlyTab = false;
@@ -78,6 +81,12 @@ class LivePage {
   #setFollowing(isFollowing: boolean): void {
     this.#isFollowing = isFollowing;
     this.#page.byId('newest').hidden = isFollowing;
+  }
+
+  #followNewestRow(): void {
+    this.#page.unpin();
+    this.#page.moveCursorTo(this.#page.data.rows.length - 1);
+    this.#goToEnd();
   }
 
   #goToEnd(): void {

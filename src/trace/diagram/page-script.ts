@@ -33,9 +33,12 @@ export interface RowData {
   /** The y coordinates of the row's edges in the picture. */
   readonly top: number;
   readonly bottom: number;
+  /** The x coordinates between which the server's lane and the row's captions are. */
+  readonly left: number;
+  readonly right: number;
   /** The description of the row: its captions, joined. */
   readonly words: string;
-  /** Tags that the user can jump to, such as `chosen`. */
+  /** Tags that the user can jump to: `chosen` and `fault`. */
   readonly marks: readonly string[];
 }
 
@@ -92,9 +95,8 @@ export class DiagramPage {
     p: () => this.#jumpToViolation(-1),
     c: () => this.#jumpToMark('chosen'),
     i: () => this.#jumpToMark('instance'),
-    Escape: () => {
-      this.#isPinned = false;
-    },
+    f: () => this.#jumpToMark('fault'),
+    Escape: () => this.unpin(),
   };
 
   constructor() {
@@ -190,6 +192,10 @@ export class DiagramPage {
     const visibleBottom = (isPanelAtBottom ? panel.top : innerHeight) - this.#scrollMarginPx;
     if (top < visibleTop || bottom > visibleBottom)
       scrollBy(0, top - (visibleTop + visibleBottom) / 2);
+    for (const box of this.#scrollers) {
+      const isInView = row.left >= box.scrollLeft && row.right <= box.scrollLeft + box.clientWidth;
+      if (!isInView) box.scrollLeft = row.left - this.#scrollMarginPx;
+    }
   }
 
   #showPanel(row: RowData): void {
@@ -229,8 +235,18 @@ export class DiagramPage {
     this.#isPinned = this.#isStatic;
     this.moveCursorAndScrollTo(index);
     const number = this.data.rows[this.selectedIndex]?.number ?? 0;
+    this.#setFragment(`#${number + this.rowsBefore}`);
+  }
+
+  /** Releases the selected row, so that the cursor follows the mouse, or the newest row. */
+  unpin(): void {
+    this.#isPinned = false;
+    this.#setFragment('');
+  }
+
+  #setFragment(hash: string): void {
     try {
-      history.replaceState(null, '', `#${number + this.rowsBefore}`);
+      history.replaceState(null, '', location.href.replace(/#.*|$/, hash));
     } catch {
       // WebKit refuses rapid changes, as when a key is held down. The page works with a stale URL.
     }
@@ -348,7 +364,7 @@ export class DiagramPage {
     for (const button of document.querySelectorAll<HTMLElement>('[data-jump]')) {
       // A button names a tag, or the direction of the next violation: 1 or -1.
       const to = button.dataset['jump'] ?? '';
-      const isMark = to === 'chosen' || to === 'instance';
+      const isMark = Number.isNaN(Number(to));
       const jump = () => (isMark ? this.#jumpToMark(to) : this.#jumpToViolation(Number(to)));
       button.addEventListener('click', jump);
     }

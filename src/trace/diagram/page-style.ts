@@ -44,6 +44,7 @@ p { margin: 0 0 8px; }
   overflow-wrap: anywhere; }
 button { font: inherit; color: inherit; background: none; border: 1px solid var(--quiet);
   border-radius: 4px; padding: 1px 8px; margin-right: 6px; cursor: pointer; }
+#jumps button { margin-bottom: 4px; }
 kbd { font: inherit; border: 1px solid var(--guide); border-radius: 3px; padding: 0 4px; }
 #current-row { font-weight: bold; margin-top: 8px; overflow-wrap: anywhere; }
 #servers { display: grid; grid-template-columns: repeat(auto-fill, minmax(220px, 1fr)); gap: 8px; }
@@ -58,7 +59,7 @@ dd { margin: 0; overflow-wrap: anywhere; }
   .scroll-x { overflow: hidden; }
   .scroll-x.rows { overflow-x: auto; }
   #collapse { display: block; }
-  .collapsed main { padding-bottom: 90px; }
+  .collapsed main { padding-bottom: 160px; }
   aside { position: fixed; left: 0; right: 0; bottom: 0; max-height: 40vh; overflow: auto;
     z-index: 2; background: var(--background); border-left: 0; border-top: 1px solid var(--guide); }
   #panel { position: static; max-height: none; }

@@ -14,6 +14,7 @@ import {
   otherCausesOf,
 } from '../checker/violation.ts';
 import { formatId } from '../text-providers.ts';
+import { isFault } from './captions.ts';
 import { buildDiagram, type Diagram, type Row } from './diagram.ts';
 import { ARROW_KINDS } from './filter.ts';
 import {
@@ -204,11 +205,12 @@ function renderPanel(layout: Layout, { notes = '', errors = '', notice }: PageMe
 <p id="connection" role="status" data-no-patch></p>
 <p id="errors" role="status">${escapeLines(errors)}</p>
 <p id="current-row" aria-live="polite" data-no-patch></p>
+<p id="jumps"><button type="button" data-jump="chosen">next chosen value <kbd>c</kbd></button>
+<button type="button" data-jump="fault">next fault <kbd>f</kbd></button>
+<button type="button" data-jump="instance">next instance <kbd>i</kbd></button></p>
 <div id="details">
 <p class="help"><kbd>j</kbd> / <kbd>k</kbd>: next / previous row. Hover over a row to inspect it, \
 click to pin it, <kbd>Esc</kbd> to unpin.</p>
-<p><button type="button" data-jump="chosen">next chosen value <kbd>c</kbd></button>
-<button type="button" data-jump="instance">next instance <kbd>i</kbd></button></p>
 <p id="notes" role="status">${escapeLines(notes)}</p>
 <p class="notice">${clocksDifferMs > 0 ? skewNotice : ''}</p>
 <p class="notice" id="notice">${escapeXml(notice)}</p>
@@ -263,7 +265,7 @@ export function renderServerCard(uid: Uid, index: number): string {
 }
 
 /** Returns the data for the page's script, which displays all of it as plain text. */
-export function buildPageData({ diagram, rows }: Layout): Omit<PageData, 'before'> {
+export function buildPageData({ diagram, rows, lanes }: Layout): Omit<PageData, 'before'> {
   const lastRow = rows.at(-1)?.row.number ?? 0;
   const { uids, standings } = diagram;
   const initialStates = uids.map((uid) => ({ row: 0, uid, standing: NOT_STARTED_VIEW }));
@@ -273,7 +275,7 @@ export function buildPageData({ diagram, rows }: Layout): Omit<PageData, 'before
   for (const state of states) if (state.row < firstRow) latestBefore.set(state.uid, state);
   const isSimulated = formatTimeOfDay(diagram.startMs) === '';
   return {
-    rows: rows.map((placed) => buildRowData(placed, diagram)),
+    rows: rows.map((placed) => buildRowData(placed, diagram, lanes)),
     standings: states
       .filter((state) => state.row >= firstRow || state === latestBefore.get(state.uid))
       .filter(({ row }) => row <= lastRow)
@@ -287,9 +289,14 @@ export function buildPageData({ diagram, rows }: Layout): Omit<PageData, 'before
   };
 }
 
-function buildRowData({ row, top, bottom, time }: PlacedRow, diagram: Diagram) {
+function buildRowData(
+  { row, top, bottom, time }: PlacedRow,
+  diagram: Diagram,
+  lanes: Layout['lanes'],
+) {
   const { number, uid, atMs, phrases } = row;
   const timestampMs = diagram.startMs + atMs;
+  const { x = 0, wordsFrom = 0, wordsTo = 0 } = lanes.find((lane) => lane.uid === uid) ?? {};
   return {
     number,
     server: uid,
@@ -299,8 +306,13 @@ function buildRowData({ row, top, bottom, time }: PlacedRow, diagram: Diagram) {
     clock: formatTimeOfDay(timestampMs),
     top,
     bottom,
+    left: Math.min(x, wordsFrom),
+    right: Math.max(x, wordsTo),
     words: describeRow(row),
-    marks: phrases.flatMap(({ icon }) => (icon === 'star' ? ['chosen'] : [])),
+    marks: [
+      ...(phrases.some(({ icon }) => icon === 'star') ? ['chosen'] : []),
+      ...(phrases.some(isFault) ? ['fault'] : []),
+    ],
   };
 }
 

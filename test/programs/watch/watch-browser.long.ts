@@ -1,13 +1,18 @@
 /** Tests the live diagram page in a real browser: new rows, auto-scrolling and reconnecting. */
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import type { Page } from 'playwright-core';
+import { LiveDiagram } from '../../../src/programs/watch/live-diagram.ts';
 import { LiveServer } from '../../../src/programs/watch/live-server.ts';
 import { NO_RUN, renderLivePage } from '../../../src/trace/diagram/page.ts';
-import { closeBrowser, openBrowser, skip } from '../../support/browser.ts';
+import { closeBrowser, openBrowser, openPage, skip } from '../../support/browser.ts';
 import { simulatedEvents } from '../../support/diagram-inputs.ts';
 import { LivePageFixture } from '../../support/live-page.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
 import { id, runWithTwoValues, TraceBuilder, update } from '../../support/trace-builder.ts';
+import { toNdjson } from '../../support/trace-files.ts';
 
 const MARKUP = '<img src=x onerror="document.title=1"><b>&amp;</b>';
 
@@ -105,6 +110,37 @@ suite('The live page in a browser', { skip }, () => {
     await live.addEvents(events.slice(300, 400));
     assert.match(await live.text('#current-row'), /^row 6 /);
     assert.equal(await live.page.evaluate('location.hash'), '#6');
+  });
+
+  test('follows the newest row again after Esc, or after "to the newest row"', async (t) => {
+    const events = simulatedEvents(3, 60);
+    const live = await LivePageFixture.open(t);
+    await live.addEvents(events.slice(0, 300));
+    await live.page.keyboard.press('k');
+    await live.page.keyboard.press('Escape');
+    await live.addEvents(events.slice(300, 400));
+    assert.match(await live.text('#current-row'), new RegExp(`^row ${live.rows} `));
+    await live.page.click('#rows', { position: { x: 100, y: 100 } });
+    await live.page.click('#newest');
+    await live.addEvents(events.slice(400, 500));
+    assert.match(await live.text('#current-row'), new RegExp(`^row ${live.rows} `));
+  });
+
+  test('stops waiting for the first event once a server has written one', async (t) => {
+    const path = join(temporaryDirectory(t), 'all.ndjson');
+    const diagram = await LiveDiagram.open([path], 0, () => {});
+    const following = diagram.follow();
+    t.after(async () => {
+      diagram.close();
+      await following;
+    });
+    const page = await openPage(t);
+    await page.goto(diagram.url);
+    await page.waitForSelector('#notes:has-text("waiting for the first event")');
+    const { events } = new TraceBuilder().startAll();
+    writeFileSync(path, toNdjson(events));
+    await page.waitForSelector('.server');
+    assert.equal(await page.textContent('#notes'), '');
   });
 
   test('renders HTML in a value as plain text', async (t) => {

@@ -245,6 +245,16 @@ suite('A diagram in a browser', { skip }, () => {
     assert.notEqual(await readFragment(page), first);
   });
 
+  test('jumps to the next fault, and shows its caption on a phone', async (t) => {
+    const run = new TraceBuilder().startAll().record('C', { event: 'fail', why: 'disk full' });
+    const viewport = { width: 360, height: 640 };
+    const page = await openDiagram(t, buildDiagram(run.events), { viewport });
+    await page.click('[data-jump="fault"]');
+    await assertCursorAt(page, /C: FAILS/);
+    const box = await page.locator('#rows text', { hasText: 'FAILS' }).boundingBox();
+    assert.ok(box !== null && box.x >= 0 && box.x + box.width <= viewport.width);
+  });
+
   test('hides the arrow types and servers that are unchecked in its filters', async (t) => {
     const page = await openDiagram(t, '02-duel');
     const countVisibleArrows = () => page.locator('#rows .arrow:visible').count();
