@@ -27,6 +27,17 @@ export interface ClusterSettings {
   readonly broken: Bug | null;
 }
 
+/** Three plain servers. */
+export const DEFAULT_CLUSTER: ClusterSettings = {
+  servers: 3,
+  store: false,
+  leaderless: false,
+  leases: false,
+  members: false,
+  seed: null,
+  broken: null,
+};
+
 /** Reads the configuration from a script. Returns null if it has no `cluster` command. */
 export function parseClusterSettings(script: readonly ScriptItem[]): ClusterSettings | null {
   const commands = script.flatMap(({ kind, text }) => (kind === 'command' ? [text] : []));

@@ -1,9 +1,19 @@
 /** Compresses text (DEFLATE) and encodes it as base64url, which is safe in URLs and in HTML. */
 
+/**
+ * Feeds the stream directly. A `Blob` or `Response` would wait for the event loop, and the reader
+ * could leave the page before the URL has their last move.
+ */
 export async function compressText(text: string): Promise<string> {
-  const stream = new Blob([text]).stream().pipeThrough(new CompressionStream('deflate-raw'));
-  const bytes = new Uint8Array(await new Response(stream).arrayBuffer());
-  const binary = Array.from(bytes, (byte) => String.fromCharCode(byte)).join('');
+  const { readable, writable } = new CompressionStream('deflate-raw');
+  const writer = writable.getWriter();
+  void writer.write(new TextEncoder().encode(text));
+  void writer.close();
+  const reader = readable.getReader();
+  let binary = '';
+  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+    for (const byte of chunk.value) binary += String.fromCharCode(byte);
+  }
   return btoa(binary).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
 }
 

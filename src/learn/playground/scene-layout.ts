@@ -111,17 +111,21 @@ export interface SceneArea extends Size {
   readonly stripHeight: number;
 }
 
-/** Returns the area left for the scene. A phone has no room for both a legend and a banner. */
+/**
+ * Returns the area left for the scene. A phone has no room for both a legend and a banner.
+ * `legendHeight` matters if the legend has more lines than usual.
+ */
 export function sceneArea(
   { alarm }: Pick<Scene, 'alarm'>,
   stage: Size,
   density: Density,
+  legendHeight = 0,
 ): SceneArea {
   const bannerReplacesLegend = alarm !== null && isSmall(stage);
   const stripHeight = stripHeightOf(stage, density);
   const top = stripHeight + (alarm === null || bannerReplacesLegend ? 0 : VIOLATION_BANNER_PX);
   // A banner at the bottom gets the height of the taller legend.
-  const bottom = bannerReplacesLegend ? LEGEND_PX.calm : LEGEND_PX[density];
+  const bottom = bannerReplacesLegend ? LEGEND_PX.calm : Math.max(LEGEND_PX[density], legendHeight);
   return {
     width: stage.width,
     height: stage.height - top - bottom,

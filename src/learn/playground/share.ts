@@ -11,7 +11,9 @@
  * - `#lessons`: the lesson that was open last.
  * - `#exercise=…`: an exercise, in the lesson view.
  * - `#lie=…`: a user's run that violates an invariant, presented as a lesson.
+ *   `#lie=…:3` advances it by three steps.
  * - `#play`: an idle cluster in the lesson view.
+ * - `#run=…`: the user's moves in an exercise, in free play or in the expert view.
  * - `#invent=…`: the page "Invent it", where the user designs a consensus protocol. The value is a
  *   tutorial step, or the user's four design choices, such as `yes,always,one,own`.
  *
@@ -19,6 +21,7 @@
  * route is the keyword of its fragment.
  */
 import { compressText, decompressText } from './compression.ts';
+import { parseSavedRun, type SavedRun } from './saved-run.ts';
 import { MAX_STORY_COMMANDS } from './script.ts';
 
 /** A parsed URL fragment that opens the expert view. */
@@ -33,12 +36,21 @@ export type ExpertRoute =
 export type PlaygroundRoute =
   | ExpertRoute
   /** A run that violates an invariant. `text` is the lesson that replays it. */
-  | { readonly kind: 'lie'; readonly text: string }
+  | { readonly kind: 'lie'; readonly text: string; readonly pressed: number }
+  | { readonly kind: 'run'; readonly run: SavedRun }
   | { readonly kind: 'exercise'; readonly name: string }
   /** `pressed` is the number of steps to play first: how often the main button was pressed. */
   | { readonly kind: 'lesson'; readonly name: string; readonly pressed: number }
   | { readonly kind: 'invent'; readonly name: string }
   | { readonly kind: 'play' | 'lessons' };
+
+/** What a view shows, in a form that a URL can hold. */
+export interface Place {
+  /** The lesson, exercise or story. Places with the same topic share one entry of the history. */
+  readonly topic: string;
+  /** The URL fragment without the `#`, or a run that is still to be encoded. */
+  readonly content: string | SavedRun;
+}
 
 /** The maximum length of a decompressed story. It guards against decompression bombs. */
 const MAX_CHARACTERS = 100 * MAX_STORY_COMMANDS;
@@ -64,6 +76,17 @@ export async function encodeViolationFragment(lesson: string): Promise<string> {
   return `lie=${await compressText(lesson)}`;
 }
 
+/** Encodes the content of a place, like `encodeStoryFragment`. */
+export async function encodeContent(content: Place['content']): Promise<string> {
+  if (typeof content === 'string') return content;
+  return `run=${await compressText(JSON.stringify(content))}`;
+}
+
+/** Whether a fragment such as `#at=NAME` can hold this name. A file's name may not fit. */
+export function isUrlName(name: string): boolean {
+  return NAME.test(name);
+}
+
 /**
  * Parses a URL fragment, given without the `#`. Returns null if it is empty. Throws an `Error` with
  * a message for the user if it is truncated or has an unknown form.
@@ -83,8 +106,13 @@ export async function parseFragment(rawFragment: string): Promise<PlaygroundRout
   if (fragment.startsWith('invent'))
     return { kind: 'invent', name: stepOrDesign?.slice(0, MAX_NAME_LENGTH) ?? '' };
   const [, kind, value = ''] =
-    /^(story|lie|break|goal|exercise|at|lesson)=(.*)$/s.exec(fragment) ?? [];
-  if (kind === 'story' || kind === 'lie') return { kind, text: await decompressStory(value) };
+    /^(story|lie|run|break|goal|exercise|at|lesson)=(.*)$/s.exec(fragment) ?? [];
+  if (kind === 'story') return { kind, text: await decompressStory(value) };
+  if (kind === 'run') return { kind, run: parseSavedRun(await decompressStory(value)) };
+  if (kind === 'lie') {
+    const [, lesson = '', count = 0] = /^(.*?)(?::([0-9]{1,5}))?$/s.exec(value) ?? [];
+    return { kind, text: await decompressStory(lesson), pressed: Number(count) };
+  }
   if (kind === 'at' || kind === 'lesson') {
     const [, name, count] = NAME_AND_COUNT.exec(value) ?? [];
     const stepCount = count === undefined ? null : Number(count);
@@ -92,7 +120,7 @@ export async function parseFragment(rawFragment: string): Promise<PlaygroundRout
     // An unknown lesson is passed on, so that the page can report it.
     if (kind === 'lesson')
       return { kind, name: name ?? value.slice(0, MAX_NAME_LENGTH), pressed: stepCount ?? 0 };
-  } else if (kind !== undefined && NAME.test(value)) {
+  } else if (kind !== undefined && isUrlName(value)) {
     return { kind: kind as 'break' | 'goal' | 'exercise', name: value };
   }
   throw new Error('the URL in the address bar does not name a story, lesson or exercise');

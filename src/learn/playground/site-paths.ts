@@ -7,7 +7,7 @@ export const PLAYGROUND_PAGE = 'playground.html';
 export const RETURN_PARAMETER = 'from';
 /** The query parameter that makes the playground show only "Invent it", for a frame in the book. */
 export const EMBEDDED_PARAMETER = 'embedded';
-/** The message that this frame posts to the book when the reader has finished. */
+/** The message that this frame posts when the reader has finished. It also posts its fragment. */
 export const INVENTED_MESSAGE = 'invented';
 
 /** The URL of the book, relative to the playground, when both are in the same site. */

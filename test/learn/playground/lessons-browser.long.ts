@@ -130,7 +130,7 @@ suite('The lessons in a browser', { skip }, () => {
     const navigations = {
       '#lesson=orphan:4': `document.querySelector('[data-key=lesson-back]').click()`,
       '#lesson=a-master:0': `location.hash = '#lesson=a-master'`,
-      '#play': `document.querySelector('[data-key=other-view]').click()`,
+      '#run=': `document.querySelector('[data-key=other-view]').click()`,
     };
     for (const [url, script] of Object.entries(navigations)) {
       const { page } = await openPlayground(t, { hash, reducedMotion: 'no-preference' });
@@ -138,7 +138,7 @@ suite('The lessons in a browser', { skip }, () => {
       await page.evaluate(`document.querySelector('[data-key=press]').click(); ${script}`);
       const waitScript = `new Promise((done) => setTimeout(done, ${MAX_ANIMATION_MS}))`;
       await page.evaluate(waitScript);
-      assert.equal(await page.evaluate('location.hash'), url);
+      assert.equal(new URL(page.url()).hash.replace(/(?<=#run=).*/, ''), url);
     }
   });
 
@@ -286,6 +286,19 @@ suite('The exercises in a browser', { skip }, () => {
       await other.innerText('.violation-banner'),
       /^✗ “Agreement” is violated: .*“apple”.*“pear”/,
     );
+  });
+
+  test('finish a delivery before they drop a message, and keep the focus', async (t) => {
+    const { page } = await openPlayground(t, { hash: '#play', reducedMotion: 'no-preference' });
+    assert.equal(await page.inputValue(key('lesson')), 'Free play');
+    await page.click(key('submit A'));
+    await page.focus(key('message A->B prepare 1st'));
+    await page.evaluate(`for (const key of ['ArrowRight', 'x']) {
+      document.dispatchEvent(new KeyboardEvent('keydown', { key }));
+    }`);
+    assert.equal(await page.locator(key('message B->A promise 1st')).count(), 1);
+    assert.equal(await page.locator(key('message A->C prepare 1st')).count(), 0);
+    assert.equal(await page.evaluate('document.activeElement.dataset.key'), 'press');
   });
 
   test('let the user select every message on a phone', async (t) => {

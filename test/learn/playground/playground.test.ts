@@ -14,6 +14,7 @@ import {
   parseClusterSettings,
 } from '../../../src/learn/playground/cluster-settings.ts';
 import { availableCommands } from '../../../src/learn/playground/completion.ts';
+import { compressText } from '../../../src/learn/playground/compression.ts';
 import { trySeed } from '../../../src/learn/playground/find-violation.ts';
 import { GOALS } from '../../../src/learn/playground/goals.ts';
 import { buildScene } from '../../../src/learn/playground/scene-of-run.ts';
@@ -294,6 +295,9 @@ suite('A playground URL', () => {
       'break=',
     ]) {
       await assert.rejects(parseFragment(invalid), /^Error: the (?:URL|story) in the address bar/);
+    }
+    for (const json of ['', 'null', '{"view":"exercise","story":"cluster A","moveStarts":[2,1]}']) {
+      await assert.rejects(parseFragment(`run=${await compressText(json)}`), /run that is damaged/);
     }
     await assert.rejects(parseFragment('lie=AZ'), /cut off or damaged/);
     const bomb = deflateRawSync(Buffer.alloc(50_000_000, 'a')).toString('base64url');

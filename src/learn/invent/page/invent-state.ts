@@ -8,6 +8,7 @@
  * sequence of screens with a current position.
  */
 import { readStorage, writeStorage } from '../../playground/page/storage.ts';
+import type { Place } from '../../playground/share.ts';
 import { type DesignDecision, formatDesign, NAIVE_DESIGN } from '../designs.ts';
 import { paxosReplayScreens, type ScheduleComparison } from '../finale.ts';
 import { Panel } from '../panel.ts';
@@ -54,9 +55,10 @@ export class InventState {
     return this.#paxosReplay !== null || this.#walkthrough.canGoBack;
   }
 
-  /** The URL fragment of the current position, including the `#`. */
-  get urlFragment(): string {
-    return `#invent=${this.#walkthrough.urlPosition}`;
+  /** The state for the URL. Each answer is a topic of its own. */
+  get place(): Place {
+    const content = `invent=${this.#walkthrough.urlPosition}`;
+    return { topic: content.replace(/:.*/, ''), content };
   }
 
   /**

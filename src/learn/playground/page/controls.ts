@@ -53,6 +53,26 @@ export function stepsView(current: number, last: number): HTMLElement {
   return h('span.steps', { role: 'img', 'aria-label': `step ${current} of ${last}` }, ...dots);
 }
 
+/** Renders a view. If that removes the focused element, the focus moves to the main button. */
+export function keepFocus(view: HTMLElement, render: () => void): void {
+  const hadFocus = view.contains(document.activeElement);
+  render();
+  if (!hadFocus || view.contains(document.activeElement)) return;
+  view.querySelector<HTMLElement>('footer [data-key$=press]')?.focus({ preventScroll: true });
+}
+
+const TEXT_MARGIN_PX = 6;
+
+/**
+ * Scrolls the page as little as possible from its top, so that `text` is above the bar of `buttons`.
+ * Only on a small screen does the page scroll.
+ */
+export function scrollAboveButtons(text: Element | null, buttons: HTMLElement): void {
+  const { top, bottom } = text?.getBoundingClientRect() ?? { top: -scrollY, bottom: -scrollY };
+  const hiddenPx = bottom + TEXT_MARGIN_PX - (innerHeight - buttons.offsetHeight);
+  scrollBy(0, Math.ceil(Math.min(top, hiddenPx)));
+}
+
 const CONTROLS = 'a, button, select, input, [role=button]';
 
 /**

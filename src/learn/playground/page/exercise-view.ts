@@ -43,7 +43,7 @@ export function exerciseTextView(page: ExercisePageApi): (Node | null)[] {
     progress === 'open' && exercise.awaitsUserMove ? h('p', h('b', YOUR_MOVE_NOTE)) : null,
     statusText === ''
       ? null
-      : h('p.verdict', { role: 'status' }, colouredTextView(scene, statusText)),
+      : h('p.verdict.last-move', { role: 'status' }, colouredTextView(scene, statusText)),
     progress === 'reached' ? reachedView(page) : null,
     progress === 'lost' ? unreachableView(page) : null,
     progress === 'open' ? hintsView(page) : null,

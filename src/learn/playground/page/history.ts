@@ -1,11 +1,58 @@
 /// <reference lib="dom" />
-/** Records the open view in the browser's history. */
+/**
+ * Keeps the user's place in the URL, so that it survives a reload, Back and Forward, and copying.
+ * The browser's history gets one entry per topic, not one per step.
+ */
+import { encodeContent, type Place } from '../share.ts';
+import { isEmbedded } from './book.ts';
 
-/** Sets the URL's fragment, in a new history entry or the current one. Fires no `hashchange`. */
-export function recordFragment(fragment: string, method: 'pushState' | 'replaceState'): void {
-  try {
-    history[method](null, '', fragment);
-  } catch {
-    // WebKit refuses rapid changes, as when a key is held down. The page works with a stale URL.
+/** A browser refuses rapid changes of the URL, as when a key is held down, for some seconds. */
+const RETRY_MS = 1_000;
+/** The state of the history entries that this page has written. A copied URL has none. */
+const OWN_ENTRY = 'own';
+
+/** Whether this tab has written the current URL, and so has shown its run before. */
+export function isOwnUrl(): boolean {
+  return history.state === OWN_ENTRY;
+}
+
+export class PlaceHistory {
+  /** The place that the URL holds, or is about to hold. Null while a URL is being opened. */
+  #place: Place | null = null;
+  #needsNewEntry = false;
+
+  /** Stops recording, because the user has opened another URL. */
+  suspend(): void {
+    this.#place = null;
+    this.#needsNewEntry = false;
+  }
+
+  /** Resumes recording, at the place that the URL has opened. */
+  resume(place: Place, { rewritesUrl }: { readonly rewritesUrl: boolean }): void {
+    this.#place = place;
+    if (rewritesUrl) void this.#write(place);
+  }
+
+  /** Writes a place into the URL, if it has changed. Fires no `hashchange`. */
+  record(place: Place): void {
+    if (this.#place === null || JSON.stringify(place) === JSON.stringify(this.#place)) return;
+    // In a frame, the browser's Back button must leave the chapter.
+    this.#needsNewEntry ||= place.topic !== this.#place.topic && !isEmbedded();
+    this.#place = place;
+    void this.#write(place);
+  }
+
+  async #write(place: Place): Promise<void> {
+    const { content } = place;
+    const hash = `#${typeof content === 'string' ? content : await encodeContent(content)}`;
+    if (place !== this.#place) return;
+    if (isEmbedded()) parent.postMessage(hash, '*'); // the chapter copies it into its own URL
+    try {
+      history[this.#needsNewEntry ? 'pushState' : 'replaceState'](OWN_ENTRY, '', hash);
+    } catch {
+      // Some browsers refuse with an error, and others silently. The check below notices both.
+    }
+    if (location.hash === hash) this.#needsNewEntry = false;
+    else setTimeout(() => void this.#write(place), RETRY_MS);
   }
 }

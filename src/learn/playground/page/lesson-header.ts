@@ -12,18 +12,21 @@ export interface NavigationButton {
   readonly act: () => void;
 }
 
+/** `title` names what is shown, if that belongs to none of the lessons. */
 export function lessonHeaderView(
   lessons: LessonsState,
   navigation: NavigationButton,
   share: () => void,
+  title: string | null,
 ): Node[] {
+  const currentIndex = title === null ? lessons.index : null;
   const progressDots = lessons.stories.map((_, index) => {
-    if (index === lessons.index) return h('i', { class: 'here' });
+    if (index === currentIndex) return h('i', { class: 'here' });
     return h('i', { class: lessons.isCompleted(index) ? 'done' : '' });
   });
   const options = lessons.stories.map(({ text }, index) => {
-    const title = `Lesson ${index + 1} of ${lessons.stories.length}: ${parseTitle(text)}`;
-    return h('option', { value: index, selected: index === lessons.index }, title);
+    const label = `Lesson ${index + 1} of ${lessons.stories.length}: ${parseTitle(text)}`;
+    return h('option', { value: index, selected: index === currentIndex }, label);
   });
   const onSelect = (event: Event) => {
     const { value } = event.target as HTMLSelectElement;
@@ -32,8 +35,6 @@ export function lessonHeaderView(
   };
   // "Invent it" is the page on which the user designs a protocol step by step.
   const inventOption = h('option', { value: 'invent' }, 'Invent it');
-  // A shared run (see the Share button) is not one of the lessons, so it gets an option of its own.
-  const isSharedRun = !lessons.isBuiltIn;
   return [
     h('h1', 'Paxos playground'),
     h(
@@ -43,7 +44,7 @@ export function lessonHeaderView(
         { 'data-key': 'lesson', 'aria-label': 'lesson', onchange: onSelect },
         inventOption,
         ...options,
-        isSharedRun ? h('option', { selected: true, disabled: true }, 'A shared run') : null,
+        title === null ? null : h('option', { selected: true, disabled: true }, title),
       ),
       h('span.lesson-dots', { 'aria-hidden': 'true' }, ...progressDots),
     ),

@@ -7,10 +7,15 @@
 import { formatStepLabel } from '../lesson-commands.ts';
 import { LESSON_FOLLOW_UPS, lessonSlug } from '../lesson-follow-ups.ts';
 import { isOpenedFromBook, RETURN_LABEL, returnToBook } from './book.ts';
-import { button, navigationDirection, stepsView } from './controls.ts';
+import {
+  button,
+  keepFocus,
+  navigationDirection,
+  scrollAboveButtons,
+  stepsView,
+} from './controls.ts';
 import { elementById, h, replaceContent } from './dom.ts';
 import type { NamedStory } from './expert-state.ts';
-import { recordFragment } from './history.ts';
 import { sizeOf } from './lengths.ts';
 import { lessonDiagramView } from './lesson-diagram.ts';
 import { lessonHeaderView } from './lesson-header.ts';
@@ -22,8 +27,6 @@ import { drawStage } from './stage-view.ts';
 
 /** How many of the servers' most recent terminal lines are shown. */
 const MAX_LINES = 200;
-/** Matches the URL fragments of an exercise, of a shared run, and of free play. */
-const OTHER_VIEW_FRAGMENT = /^#(?:exer|lie|play)/; // `#lie=` is the keyword of a shared run
 
 /** The callbacks from a lesson to the rest of the page. */
 export interface LessonPageCallbacks {
@@ -42,8 +45,6 @@ export class LessonPage {
   readonly #animator: MessageAnimator;
   /** The lesson and step whose text was shown last. */
   #shownStep = '';
-  /** The URL fragment of the lesson that was shown last. */
-  #fragment = '';
 
   constructor(stories: readonly NamedStory[], callbacks: LessonPageCallbacks) {
     this.#callbacks = callbacks;
@@ -53,6 +54,10 @@ export class LessonPage {
   }
 
   render(): void {
+    keepFocus(elementById('lessons'), () => this.#render());
+  }
+
+  #render(): void {
     const { app } = this;
     // Keep the text unchanged while a series of messages is animated.
     if (app.isAnimatingSeries) return this.#renderStage();
@@ -61,16 +66,17 @@ export class LessonPage {
     const freePlayButton = { label: 'Free play', act: this.#callbacks.playFreely };
     const urlTarget = app.isBuiltIn ? 'this step of the lesson' : 'this run';
     const description = `This URL opens ${urlTarget}.`;
+    const share = () => openShareDialog(location.href, description);
+    const title = app.isBuiltIn ? null : 'A shared run';
     replaceContent(
       elementById('lesson-top'),
-      ...lessonHeaderView(app, freePlayButton, () => openShareDialog(location.href, description)),
+      ...lessonHeaderView(app, freePlayButton, share, title),
     );
     replaceContent(elementById('lesson-text'), ...lessonTextView(app, this.#callbacks.tryGoal));
     replaceContent(elementById('lesson-steps'), ...this.#stepsView());
     this.#renderTerminalLines();
     this.#renderStage();
-    this.#scrollToTopIfNew();
-    this.#updateUrl();
+    this.#scrollToTextIfNew();
   }
 
   #renderStage(): void {
@@ -88,22 +94,6 @@ export class LessonPage {
       ...lessonDiagramView(app.lesson.session, app.nextMessage, sizeOf(diagram)),
     );
     this.#animator.animateSend();
-  }
-
-  /** Updates the URL. The browser's history gets one entry per lesson, not one per step. */
-  #updateUrl(): void {
-    if (!this.app.isBuiltIn) return; // the URL of a shared run already contains the whole run
-    const fragment = `#lesson=${this.app.stepId}`;
-    const withoutStep = (hash: string) => hash.split(':')[0];
-    // If the user opened the current URL directly, replace its history entry. With a new entry, the
-    // Back button would return to that URL, which would redirect here again.
-    const wasNavigatedInPage =
-      location.hash === this.#fragment || OTHER_VIEW_FRAGMENT.test(location.hash);
-    const isNewLesson = wasNavigatedInPage && withoutStep(location.hash) !== withoutStep(fragment);
-    this.#fragment = fragment;
-    if (location.hash !== fragment) {
-      recordFragment(fragment, isNewLesson ? 'pushState' : 'replaceState');
-    }
   }
 
   /** Handles a key press. Returns false if the key has no function here. */
@@ -165,12 +155,13 @@ export class LessonPage {
     container.scrollTop = container.scrollHeight;
   }
 
-  /** Scrolls to the top when the text has changed. */
-  #scrollToTopIfNew(): void {
+  /** Scrolls to the start of the text when that has changed. */
+  #scrollToTextIfNew(): void {
     const step = this.app.stepId;
     if (step === this.#shownStep) return;
     this.#shownStep = step;
-    elementById('lesson-text').scrollTop = 0;
-    scrollTo({ top: 0 });
+    const text = elementById('lesson-text');
+    text.scrollTop = 0;
+    scrollAboveButtons(text.querySelector('.verdict, h2 + *'), elementById('lesson-steps'));
   }
 }

@@ -12,6 +12,7 @@ import { lessonSlug } from '../lesson-follow-ups.ts';
 import type { Scene } from '../scene.ts';
 import { buildScene } from '../scene-of-run.ts';
 import type { ScriptItem } from '../script.ts';
+import type { Place } from '../share.ts';
 import type { NamedStory } from './expert-state.ts';
 import type { MessageAnimator } from './message-animator.ts';
 import { readAllCopies, readStorage, writeStorage } from './storage.ts';
@@ -31,6 +32,13 @@ const MIN_ANIMATION_MS = 70;
 const SHARED_RUN_INDEX = -1;
 /** The project's lessons must open even if a reader has edited the servers' code. */
 const BUILT_IN = { isLenient: true };
+
+interface SharedRunOptions {
+  /** The URL fragment that opens the run at its start. */
+  readonly fragment: string;
+  readonly stepIndex: number;
+  readonly notice: string;
+}
 
 export class LessonsState {
   readonly stories: readonly NamedStory[];
@@ -53,6 +61,7 @@ export class LessonsState {
   /** The message that is being animated, or null. */
   #animatedMessage: InFlightMessage | null = null;
   #isAnimatingSeries = false;
+  #sharedRunFragment = '';
 
   constructor(stories: readonly NamedStory[], animator: MessageAnimator, onChange: () => void) {
     this.stories = stories;
@@ -112,9 +121,14 @@ export class LessonsState {
   }
 
   /** Opens a run that another user has shared, as a lesson. */
-  openSharedRun(story: string | readonly ScriptItem[], notice = ''): void {
+  openSharedRun(
+    script: readonly ScriptItem[],
+    { fragment, stepIndex, notice }: SharedRunOptions,
+  ): void {
     this.cancelAnimation();
-    this.lesson = new Lesson(story);
+    this.lesson = new Lesson(script);
+    this.lesson.goTo(stepIndex);
+    this.#sharedRunFragment = fragment;
     this.index = SHARED_RUN_INDEX;
     this.notice = notice;
     this.#onChange();
@@ -236,9 +250,14 @@ export class LessonsState {
     return this.index !== SHARED_RUN_INDEX;
   }
 
-  /** The lesson and step as written in URLs and in `localStorage`, such as `first-round:3`. */
+  /** The lesson and step as written in `localStorage`, such as `first-round:3`. */
   get stepId(): string {
     return `${lessonSlug(this.name)}:${this.lesson.stepIndex}`;
+  }
+
+  get place(): Place {
+    const topic = this.isBuiltIn ? `lesson=${lessonSlug(this.name)}` : this.#sharedRunFragment;
+    return { topic, content: `${topic}:${this.lesson.stepIndex}` };
   }
 
   #saveCompleted(): void {

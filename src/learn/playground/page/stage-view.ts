@@ -7,7 +7,7 @@
  * The *strip* above the scene shows the chosen values.
  */
 import type { Uid } from '../../../composable-paxos.ts';
-import type { Box, Size } from '../geometry.ts';
+import type { Box } from '../geometry.ts';
 import type { MessageStack } from '../message-stacks.ts';
 import {
   formatMessageRoute,
@@ -59,21 +59,29 @@ export function drawStage(
   density: Density = 'calm',
   handlers: StageHandlers = {},
 ): void {
-  replaceContent(container, ...stageView(scene, sizeOf(container), density, handlers));
+  const size = sizeOf(container);
+  const draw = (area: SceneArea) => {
+    replaceContent(container, ...stageView(scene, area, density, handlers));
+  };
+  const area = sceneArea(scene, size, density);
+  draw(area);
+  // Only the browser knows into how many lines the legend wraps.
+  const legend = container.querySelector<HTMLElement>('.legend');
+  const fitted = legend === null ? area : sceneArea(scene, size, density, sizeOf(legend).height);
+  if (fitted.height < area.height) draw(fitted);
 }
 
 function stageView(
   scene: Scene,
-  size: Size,
+  area: SceneArea,
   density: Density,
   handlers: StageHandlers,
 ): (Node | null)[] {
-  const area = sceneArea(scene, size, density);
   const layout = layOutScene(scene, area, density);
   const inBothGroups = serversInBothGroups(scene);
   const style = `top:${rem(area.top)};height:${rem(area.height)}`;
   return [
-    chosenStripView(scene, { width: size.width, height: area.stripHeight }),
+    chosenStripView(scene, { width: area.width, height: area.stripHeight }),
     violationBannerView(scene, area),
     h(
       'div',

@@ -1,17 +1,15 @@
 /// <reference lib="dom" />
 /**
- * Reads and writes `localStorage` and `sessionStorage`.
+ * Reads and writes `localStorage`.
  *
  * `npm run book` and `npm run play` serve one site on two ports, but each port has a `localStorage`
  * of its own. Cookies do not depend on the port, so a page on a port keeps a copy in a cookie.
  */
 
-type StorageArea = 'localStorage' | 'sessionStorage';
-
 const COOKIE_LIFETIME_SECONDS = 365 * 24 * 3_600;
 
-function usesCookie(storageArea: StorageArea): boolean {
-  return storageArea === 'localStorage' && Boolean(globalThis.location?.port);
+function usesCookie(): boolean {
+  return Boolean(globalThis.location?.port);
 }
 
 /** Returns '' if the cookie is missing or malformed. Any server on this host can set it. */
@@ -31,29 +29,25 @@ function writeCookie(key: string, text: string, lifetimeSeconds: number): void {
 }
 
 /** Returns the texts stored under `key`: first the one that all ports share, then this port's. */
-export function readAllCopies(key: string, storageArea: StorageArea = 'localStorage'): string[] {
+export function readAllCopies(key: string): string[] {
   try {
-    const shared = usesCookie(storageArea) ? readCookie(key) : '';
-    return [shared, globalThis[storageArea].getItem(key) ?? ''].filter((text) => text !== '');
+    const shared = usesCookie() ? readCookie(key) : '';
+    return [shared, localStorage.getItem(key) ?? ''].filter((text) => text !== '');
   } catch {
     return []; // the browser denies access to storage
   }
 }
 
 /** Reads the text stored under `key`. Returns '' if there is none. */
-export function readStorage(key: string, storageArea: StorageArea = 'localStorage'): string {
-  return readAllCopies(key, storageArea)[0] ?? '';
+export function readStorage(key: string): string {
+  return readAllCopies(key)[0] ?? '';
 }
 
 /** Stores `text` under `key`. Does nothing if storage is unavailable. */
-export function writeStorage(
-  key: string,
-  text: string,
-  storageArea: StorageArea = 'localStorage',
-): void {
+export function writeStorage(key: string, text: string): void {
   try {
-    globalThis[storageArea].setItem(key, text);
-    if (!usesCookie(storageArea)) return;
+    localStorage.setItem(key, text);
+    if (!usesCookie()) return;
     // A browser ignores a cookie that is too long. Delete the stale one, which would hide the text.
     writeCookie(key, '', 0);
     writeCookie(key, text, COOKIE_LIFETIME_SECONDS);
