@@ -107,6 +107,20 @@ export function sendText(response: ServerResponse, status: number, text: string)
   response.writeHead(status, { 'content-type': 'text/plain; charset=utf-8' }).end(`${text}\n`);
 }
 
+/** Ends the response to an unknown `url` with a page that links to the server's first page. */
+export function sendNotFound(response: ServerResponse, url: string): void {
+  // The link is relative, because a proxy may serve the page below a path.
+  const root = '../'.repeat(url.replace(/\?.*/, '').slice(1).split('/').length - 1);
+  response.writeHead(404, { 'content-type': 'text/html; charset=utf-8' }).end(`<!doctype html>
+<html lang="en">
+<meta name="viewport" content="width=device-width">
+<title>Page not found</title>
+<h1>Page not found</h1>
+<p>There is no such page. <a href="./${root}">Go to the first page</a>.</p>
+</html>
+`);
+}
+
 async function listen(http: Server, port: number, host: string): Promise<void> {
   http.listen(port, host);
   await once(http, 'listening');

@@ -2,7 +2,7 @@
 import type { RequestListener, ServerResponse } from 'node:http';
 import { posix } from 'node:path';
 import { unescape as unescapeUrl } from 'node:querystring';
-import { sendText } from '../../io/browser/page-server.ts';
+import { sendNotFound, sendText } from '../../io/browser/page-server.ts';
 import { adviceOf, describeError } from '../../io/cli/failure.ts';
 import { LiveSite } from './live-site.ts';
 import { CHANGES_ROUTE } from './site-data.ts';
@@ -49,5 +49,5 @@ async function answer(url: string, site: LiveSite, response: ServerResponse): Pr
   const sitePath = path === '' ? 'index.html' : unescapeUrl(path);
   const body = await site.read(sitePath);
   if (body !== null) return send(body, CONTENT_TYPES[posix.extname(sitePath)]);
-  sendText(response, 404, 'the book has no such page; its first page is /index.html');
+  sendNotFound(response, url);
 }

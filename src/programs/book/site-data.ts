@@ -60,6 +60,8 @@ export interface SearchEntry {
   /** Where the entry is in the book, such as "Part I · 4. The acceptor". */
   readonly origin: string;
   readonly text: string;
+  /** For a task: the words with which an operator may describe it. */
+  readonly keywords?: string;
   /** The factor by which the search multiplies the entry's score. */
   readonly weight: number;
 }

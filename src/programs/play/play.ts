@@ -9,6 +9,7 @@ import {
   addListenOptions,
   type ListenOptions,
   parseListenOptions,
+  sendNotFound,
   sendText,
   servePage,
 } from '../../io/browser/page-server.ts';
@@ -114,7 +115,7 @@ async function serveUntilInterrupted(
     if (isPage(url)) {
       return response.writeHead(200, { 'content-type': 'text/html; charset=utf-8' }).end(page);
     }
-    if (!hasBook) return sendText(response, 404, 'not found: the playground is at the path /');
+    if (!hasBook) return sendNotFound(response, url);
     book ??= loadBook();
     return (await book)(request, response);
   };

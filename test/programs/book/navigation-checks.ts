@@ -44,6 +44,33 @@ export function testNavigation(open: Open, fileUrl: UrlOf): void {
     }
   });
 
+  test('the search puts a task first, forgives swapped letters, and shows the word', async (t) => {
+    const page = await open(t, fileUrl('index.html'), { width: 390, height: 664 });
+    await page.keyboard.press('/');
+    for (const [query, expected] of [
+      ['disk lost', /^Replace a disk/],
+      ['disk failure', /^Replace a disk/],
+      ['laese', /lease/i],
+      ['fsnyc', /fsync/],
+    ] as const) {
+      await page.fill('#book-query', query);
+      await page.waitForSelector('#book-search-status:has-text(" result")');
+      assert.match(await page.innerText('#book-results a'), expected, query);
+    }
+    await page.keyboard.press('Enter');
+    await page.waitForURL(/found=/);
+    await page.waitForFunction(`[...document.querySelectorAll('article mark')].some((mark) => {
+      const { x, y } = mark.getBoundingClientRect();
+      return mark.textContent.includes('fsync') && document.elementFromPoint(x + 2, y + 5) === mark;
+    })`);
+  });
+
+  test('the file link of a run opens at the quoted lines', async (t) => {
+    const page = await open(t, fileUrl(`${TUTORIAL}/algorithm.html`));
+    await page.locator('figure.story [data-show]').first().press('Enter');
+    await page.waitForSelector('.row.marked:has-text("Both believe that they lead")');
+  });
+
   test('on paper, the text is light, has its answers, and is not covered or cut', async (t) => {
     const page = await open(t, fileUrl(`${TUTORIAL}/chain.html`));
     await page.getByRole('button', { name: 'Dark theme' }).click();

@@ -121,7 +121,9 @@ export class BreakFigure implements LiveFigure {
     const fault = findFault(current, READERS_EDIT);
     if (fault !== null) return { run: current, verdict: fault };
     if (fork === null) {
-      return { run: current, verdict: outdated('The change makes no difference at this step.') };
+      const failure = 'error' in run ? findFault(run, 'Broken code') : null;
+      const verdict = failure ?? outdated('The change makes no difference at this step.');
+      return { run: current, verdict };
     }
     const label = this.#edited === null ? 'Correct code' : READERS_EDIT;
     return { ...fork.correct, verdict: { state: 'passed', label, sentence: ending } };

@@ -44,7 +44,7 @@ function openAnswer(): void {
   target?.scrollIntoView();
 }
 
-/** The fragment is `FOLDER/`, `PATH` or `PATH:LINE`. Each file is a `<dt>` whose id is its path. */
+/** The fragment is `FOLDER/`, `PATH` or `PATH:LINES`. Each file is a `<dt>` whose id is its path. */
 function openSource(pane: Pane): void {
   const fragment = readFragment();
   const [path = ''] = fragment.split(':');

@@ -75,11 +75,12 @@ export class Pane {
     if (this.#isOpen) this.#showNearest();
   }
 
-  /** Opens the pane at a location such as `src/chain.ts` or `src/chain.ts:12`. */
+  /** Opens the pane at a location such as `src/chain.ts`, `src/chain.ts:12` or `src/chain.ts:12-20`. */
   openFile(location: string): void {
-    const [path = '', line] = location.split(':');
+    const [path = '', range] = location.split(':');
+    const [line, lastLine] = range?.split('-').map(Number) ?? [];
     this.#openForReader(null);
-    const focus: Focus = line ? { kind: 'line', line: Number(line) } : { kind: 'top' };
+    const focus: Focus = line ? { kind: 'line', line, lastLine } : { kind: 'top' };
     this.#loading = this.#code.show({ path, focus });
   }
 

@@ -1,9 +1,10 @@
 /// <reference lib="dom" />
 /** The search dialog. `/` or Ctrl-K opens it, arrow keys select a result, and Enter follows it. */
 import { type SearchEntry, SOURCE_PAGE } from '../site-data.ts';
-import { closestTo, elementById, h, hasModifier, isComposing, selectAll, siteUrl } from './dom.ts';
+import { closestTo, elementById, h, hasModifier, isComposing, selectAll } from './dom.ts';
 import { loadSearchIndex } from './load-data.ts';
-import { SearchIndex, type SearchResult, snippetOf, splitAtMatches } from './search.ts';
+import { SearchIndex, type SearchResult, snippetOf } from './search.ts';
+import { markedText, resultUrl } from './search-marks.ts';
 
 const MAX_RESULTS = 40;
 
@@ -88,18 +89,16 @@ function describeCount(count: number, query: string): string {
 
 function resultView(result: SearchResult): HTMLElement {
   const { entry, terms } = result;
-  const marked = (text: string) =>
-    splitAtMatches(text, terms).map((part, index) => (index % 2 === 1 ? h('mark', part) : part));
   const link = h(
     'a',
-    { href: siteUrl(entry.url) },
+    { href: resultUrl(result) },
     h(
       'strong',
       { translate: entry.url.startsWith(SOURCE_PAGE) ? 'no' : null },
-      ...marked(entry.title),
+      ...markedText(entry.title, terms),
     ),
     h('small', entry.origin),
-    h('span', ...marked(snippetOf(result))),
+    h('span', ...markedText(snippetOf(result), terms)),
   );
   return h('li', link);
 }

@@ -6,6 +6,8 @@ import { partsOf, splitAtWords, termOf, termsOf, wordsOf } from './search-terms.
 const TITLE_BOOST = 2;
 /** Boosts an entry that has the query's words next to each other. */
 const PHRASE_BOOST = 3;
+/** Puts a task first if the query has several words, and all are among its keywords. */
+const TASK_BOOST = 100;
 const MIN_PREFIX_LENGTH = 3;
 /** How much a near match counts. It is little, so that "log" ranks the log above logging. */
 const NEAR_MATCH_WEIGHTS = { prefix: 0.1, fuzzy: 0.2 };
@@ -33,7 +35,7 @@ export class SearchIndex {
   readonly #entries: ReadonlyMap<string, SearchEntry & { readonly phrases: string }>;
   readonly #index = new MiniSearch<SearchEntry>({
     idField: 'url',
-    fields: ['title', 'text'],
+    fields: ['title', 'text', 'keywords'],
     tokenize: wordsOf,
     processTerm: termsOf,
     searchOptions: {
@@ -57,7 +59,7 @@ export class SearchIndex {
   /** Returns the entries that have every word and every quoted phrase, the best first. */
   search(query: string): SearchResult[] {
     const quoted = [...query.matchAll(QUOTED_PHRASE)].map(([phrase]) => phraseOf(phrase));
-    return this.#search(query, {
+    return this.#search(query, queryFor, {
       combineWith: 'AND',
       filter: ({ id }) => quoted.every((phrase) => this.#entries.get(id)?.phrases.includes(phrase)),
     });
@@ -65,17 +67,19 @@ export class SearchIndex {
 
   /** Returns the entries that have some of the words, or words like them, the best first. */
   searchSimilar(query: string): SearchResult[] {
-    return this.#search(query, { combineWith: 'OR', fuzzy: FUZZINESS });
+    return this.#search(query, queryWithSwapsFor, { combineWith: 'OR', fuzzy: FUZZINESS });
   }
 
-  #search(query: string, options: SearchOptions): SearchResult[] {
+  #search(query: string, toQuery: (word: string) => Query, options: SearchOptions): SearchResult[] {
     const words = keywordsOf(query);
     const phrase = phraseOf(words.join(' '));
     const boostDocument = (url: string) => {
-      const { weight = 0, phrases = '' } = this.#entries.get(url) ?? {};
+      const { weight = 0, phrases = '', keywords = '' } = this.#entries.get(url) ?? {};
+      const isKeyword = (word: string) => phraseOf(keywords).includes(phraseOf(word));
+      if (words.length > 1 && words.every(isKeyword)) return weight * TASK_BOOST;
       return weight * (phrases.includes(phrase) ? PHRASE_BOOST : 1);
     };
-    const queries = words.map(queryFor);
+    const queries = words.map(toQuery);
     const hits = this.#index.search({ queries }, { ...options, boostDocument });
     return hits.flatMap(({ id, terms, queryTerms }) => {
       const entry = this.#entries.get(id);
@@ -95,6 +99,16 @@ function queryFor(word: string): Query {
   const parts = partsOf(word);
   if (parts.length === 1) return termOf(word);
   return { combineWith: 'OR', queries: [termOf(word), { combineWith: 'AND', queries: parts }] };
+}
+
+/** Also matches the word with two adjacent letters swapped, which MiniSearch counts as two errors. */
+function queryWithSwapsFor(word: string): Query {
+  const swaps = Array.from({ length: word.length - 1 }, (_, index) => {
+    const pair = word.charAt(index + 1) + word.charAt(index);
+    return termOf(word.slice(0, index) + pair + word.slice(index + 2));
+  });
+  const swapped: Query = { combineWith: 'OR', queries: swaps, fuzzy: false, prefix: false };
+  return { combineWith: 'OR', queries: [queryFor(word), swapped] };
 }
 
 /** Returns a text's terms between spaces, so that `includes` finds one phrase in another. */

@@ -14,7 +14,9 @@ const SIGNS = { passed: '✓', failed: '✗', outdated: '!' };
 
 /** Returns the verdict on a run that has gone wrong or has changed, or else null. */
 export function findFault(story: StoryData, label: string, why?: string): Verdict | null {
-  if ('error' in story) return outdated(`The story cannot run. ${story.error}`);
+  if ('error' in story) {
+    return { state: 'outdated', label: 'The story cannot run', sentence: story.error };
+  }
   const { consequence, verdict } = story;
   if (consequence === null) return verdict === null ? null : outdated(verdict);
   const explanation = why === undefined ? '' : `\nWhy: ${why}`;

@@ -95,8 +95,12 @@ function renderWrapped(rows: readonly string[]): string {
   return `<pre class="wrapped" data-copy><code>${rows.join('')}</code></pre>`;
 }
 
-function renderFileLink(path: string, context: PageContext): string {
-  return `<a href="${context.sourceUrlOf(path)}" translate="no" data-show>${escapeHtml(path)}</a>`;
+/** Renders a link that opens a file at the lines from the first to the last of `numbers`. */
+function renderFileLink(path: string, numbers: readonly (number | null)[], context: PageContext) {
+  const lines = numbers.filter((number) => number !== null);
+  const range = lines.length === 0 ? undefined : `${lines[0]}-${lines.at(-1)}`;
+  const href = context.sourceUrlOf(path, range);
+  return `<a href="${href}" translate="no" data-show>${escapeHtml(path)}</a>`;
 }
 
 async function describeQuotation(
@@ -125,7 +129,7 @@ async function describeQuotation(
   });
   return {
     kind: 'quotation',
-    caption: `<span>${title}${renderFileLink(path, context)}${hint}</span>`,
+    caption: `<span>${title}${renderFileLink(path, numbers, context)}${hint}</span>`,
     body: renderWrapped(rows),
     data: { 'data-file': path },
   };
@@ -147,7 +151,7 @@ function describeStory(path: string, lines: readonly string[], context: PageCont
   });
   return {
     kind: 'story',
-    caption: renderFileLink(path, context),
+    caption: renderFileLink(path, numbers, context),
     body: `<pre class="wrapped"><code>${rows.join('')}</code></pre>`,
     data: { 'data-story': path },
   };
@@ -193,7 +197,7 @@ async function describeBreakIt(block: Block, context: PageContext): Promise<Figu
     breaks.push({ id, file, story, title, step, instead });
     const editor = `<details><summary>Or do it in your editor</summary>${body}</details>`;
     context.stories.add(story);
-    const link = renderFileLink(file, context);
+    const link = renderFileLink(file, [editedLine], context);
     return {
       kind: 'break-it',
       caption: `<strong>${rule}</strong> <small>${BREAK_IT}${edit} ${link}</small>`,

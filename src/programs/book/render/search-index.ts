@@ -31,7 +31,7 @@ export async function indexPage(
   const origin = chapter.part === null ? chapter.title : `Part ${chapter.part} · ${chapter.title}`;
   const weight = weightOf(chapter);
   const text = await readOwnText(document);
-  const entries = [{ url, title, origin, text, weight: weight * PAGE_BOOST }];
+  const entries: SearchEntry[] = [{ url, title, origin, text, weight: weight * PAGE_BOOST }];
   for (const section of document.findBy({ context: 'section' })) {
     if (section.level === 0) continue;
     entries.push({
@@ -39,6 +39,7 @@ export async function indexPage(
       title: textOf(section.title ?? ''),
       origin,
       text: await readOwnText(section),
+      keywords: section.getAttribute('keywords', ''),
       weight,
     });
   }
