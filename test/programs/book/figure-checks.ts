@@ -318,7 +318,7 @@ export function testFirstScreens(open: Open, fileUrl: UrlOf): void {
       const faults = await findClippedText(frame, {
         next: '#invent-steps .main',
         presses: 30,
-        explanation: '.options button, #invent-verdict h3 + p',
+        explanation: '.options button, [data-picture=stage] h3 + p',
       });
       assert.deepEqual(faults, [], `at ${viewport.width}×${viewport.height}`);
     }
