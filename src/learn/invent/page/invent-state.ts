@@ -79,7 +79,8 @@ export class InventState {
         this.notice = 'This URL does not name a protocol. Here is the simplest one.';
       }
     }
-    this.#saveAndRender();
+    // Only actions are saved: reloading an idle tab must not erase the progress made in another.
+    this.#onChange();
   }
 
   /** Switches from the panel to the saved position in the tour, or from the tour to its start. */
@@ -138,10 +139,6 @@ export class InventState {
   #update(change: () => void): void {
     this.notice = '';
     change();
-    this.#saveAndRender();
-  }
-
-  #saveAndRender(): void {
     if (!this.isPanelOpen) writeStorage(TOUR_STORAGE_KEY, this.tour.urlPosition);
     this.#onChange();
   }
