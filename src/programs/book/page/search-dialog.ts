@@ -4,7 +4,7 @@ import { type SearchEntry, SOURCE_PAGE } from '../site-data.ts';
 import { closestTo, elementById, h, hasModifier, isComposing, selectAll } from './dom.ts';
 import { loadSearchIndex } from './load-data.ts';
 import { SearchIndex, type SearchResult, snippetOf } from './search.ts';
-import { markedText, resultUrl } from './search-marks.ts';
+import { markedText, openInPlace, resultUrl } from './search-marks.ts';
 
 const MAX_RESULTS = 40;
 
@@ -32,7 +32,11 @@ export function setUpSearch(): void {
   input.addEventListener('input', () => void showResults(input));
   dialog.addEventListener('click', (event) => {
     const isBackdrop = event.target === dialog;
-    if (isBackdrop || closestTo(event, 'a') !== null) dialog.close();
+    const link = closestTo(event, 'a');
+    if (isBackdrop || link !== null) dialog.close();
+    const opensElsewhere = event.ctrlKey || event.metaKey || event.shiftKey || event.altKey;
+    if (link instanceof HTMLAnchorElement && !opensElsewhere && openInPlace(link))
+      event.preventDefault();
   });
   dialog.addEventListener('keydown', (event) => {
     if (isComposing(event)) return;

@@ -18,7 +18,23 @@ export function resultUrl({ entry: { url }, terms }: SearchResult): string {
 
 /** Splits a text into plain parts, and a `<mark>` for each word with one of these terms. */
 export function markedText(text: string, terms: readonly string[]): (Node | string)[] {
-  return splitAtMatches(text, terms).map((part, index) => (index % 2 ? h('mark', part) : part));
+  return splitAtMatches(text, terms).map((part, index) =>
+    index % 2 ? h('mark.found', part) : part,
+  );
+}
+
+/**
+ * Follows a link to a result on the current page without a reload, which would discard what the
+ * reader has typed. Returns false, and does nothing, if the result is on another page.
+ */
+export function openInPlace({ pathname, search, hash }: HTMLAnchorElement): boolean {
+  const pageOf = (path: string) => path.replace(/\/$/, '/index.html');
+  if (search === '' || pageOf(pathname) !== pageOf(location.pathname)) return false;
+  history.pushState(null, '', search + location.hash);
+  location.replace(hash || '#'); // unlike `pushState`, this updates `:target`
+  markFoundWords();
+  scrollToFoundWords();
+  return true;
 }
 
 /** Marks the terms that the URL names, and scrolls to them in the section that it names. */
@@ -26,22 +42,30 @@ export function markFoundWords(): void {
   const terms = new URLSearchParams(location.search).get(TERMS_PARAMETER)?.split(' ');
   const [article] = selectAll('article');
   if (terms === undefined || article === undefined) return;
+  for (const mark of selectAll('mark.found', article)) {
+    const { parentNode } = mark;
+    mark.replaceWith(...mark.childNodes);
+    parentNode?.normalize();
+  }
   const walker = document.createTreeWalker(article, NodeFilter.SHOW_TEXT);
   const texts: Text[] = [];
   while (walker.nextNode()) texts.push(walker.currentNode as Text);
-  for (const text of texts.filter(({ parentElement }) => !parentElement?.closest('svg'))) {
+  for (const text of texts.filter(
+    ({ parentElement }) => !parentElement?.closest('svg, textarea'),
+  )) {
     const parts = markedText(text.data, terms);
     if (parts.length > 1) text.replaceWith(...parts);
   }
-  const scroll = () => scrollToMarks(selectAll(':target')[0]?.closest('section') ?? article);
-  addEventListener('hashchange', scroll);
+  addEventListener('hashchange', scrollToFoundWords);
   // Until the page has loaded, the browser scrolls to the heading, or to where the reader was.
   const [navigation] = performance.getEntriesByType('navigation') as PerformanceNavigationTiming[];
-  if (navigation?.type === 'navigate') addEventListener('load', scroll);
+  if (navigation?.type === 'navigate') addEventListener('load', scrollToFoundWords);
 }
 
-/** Shows the first block with the most different marked words, outside of any subsection. */
-function scrollToMarks(section: HTMLElement): void {
+/** Shows the block of the URL's section, not of a subsection, with the most different marks. */
+function scrollToFoundWords(): void {
+  const section = selectAll(':target')[0]?.closest('section') ?? selectAll('article')[0];
+  if (section === undefined) return;
   const blocks = selectAll(BLOCKS, section).filter((block) => {
     return block.closest('section, article') === section && block.checkVisibility();
   });
