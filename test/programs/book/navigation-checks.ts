@@ -50,6 +50,7 @@ export function testNavigation(open: Open, fileUrl: UrlOf): void {
     for (const [query, expected] of [
       ['disk lost', /^Replace a disk/],
       ['disk failure', /^Replace a disk/],
+      ['recover disk', /^Replace a disk/],
       ['laese', /lease/i],
       ['fsnyc', /fsync/],
     ] as const) {
