@@ -21,6 +21,8 @@ export interface SavedExpertRun extends SavedMoves, Position {
   readonly view: 'expert';
   /** The name of the story that the run began with, or null. */
   readonly storyName: string | null;
+  /** The `hashText` of that story. A user's file can change and keep its name. */
+  readonly storyHash?: number;
 }
 
 export type SavedRun = SavedExercise | SavedExpertRun;

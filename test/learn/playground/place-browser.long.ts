@@ -69,6 +69,24 @@ suite('The URL of the playground', { skip }, () => {
     await assertKept(t, page);
   });
 
+  test('leads Back from a new cluster to the run before it', async (t) => {
+    const page = await open(t, '#free');
+    await clickAll(page, ['submit A']);
+    await page.waitForURL(/#run=/);
+    const hash = await readHash(page);
+    await page.selectOption(key('servers'), '5');
+    await page.waitForURL((url) => url.hash !== hash);
+    await page.evaluate('history.back()');
+    await page.waitForURL((url) => url.hash === hash);
+  });
+
+  test('does not replace the saved place in the tour until the reader acts', async (t) => {
+    const page = await open(t, '#invent=tour/promise');
+    assert.equal(await page.evaluate(`localStorage.getItem('paxos-invent-tour')`), null);
+    await clickAll(page, ['invent-press']);
+    await page.waitForFunction(`localStorage.getItem('paxos-invent-tour') !== null`);
+  });
+
   test('leads Back from the expert view to free play, and Forward again', async (t) => {
     const page = await open(t, '#play');
     await clickAll(page, ['submit A', 'press']);

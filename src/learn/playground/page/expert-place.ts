@@ -1,4 +1,5 @@
 /** Describes the state of the expert view for its URL. */
+import { hashText } from '../../../simulator/world/random.ts';
 import { clusterSetupCommands, DEFAULT_CLUSTER } from '../cluster-settings.ts';
 import { formatScript, parseScript } from '../script.ts';
 import { isUrlName, type Place } from '../share.ts';
@@ -10,14 +11,16 @@ export function expertPlace(app: ExpertState): Place {
   const goal = app.goal?.name ?? null;
   const storyName = app.story?.name ?? null;
   const story = formatScript(session.script);
+  const cluster = clusterSetupCommands(app.choice).join(', ');
   return {
-    topic: `expert view: ${goal ?? ''}, ${storyName ?? ''}`,
+    topic: `expert view: ${goal ?? ''}, ${storyName ?? ''}, ${cluster}`,
     content: shortFragment(app, story) ?? {
       view: 'expert',
       story,
       goal,
       hintsShown,
       storyName,
+      ...(app.story === null ? {} : { storyHash: hashText(app.story.text) }),
       ...session.place,
     },
   };
