@@ -35,7 +35,8 @@ const CLIENT = `node ${shellQuote(scriptPath('client.ts'))} --timeout 90000`;
 
 /** Returns the text from this anchor's heading to the next heading. */
 export function sectionOf(anchor: string): string {
-  return MANUAL.split(/^(?=\[#.+\]\n=)/m).find((text) => text.startsWith(`[#${anchor}]`)) ?? '';
+  const start = new RegExp(`^\\[#${anchor}[,\\]]`); // other attributes may follow the id
+  return MANUAL.split(/^(?=\[#.+\]\n=)/m).find((text) => start.test(text)) ?? '';
 }
 
 /** Returns the listings of a section, each with its paragraph. */
