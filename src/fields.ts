@@ -58,7 +58,7 @@ export const isValue = withExpectedText(
 );
 
 /** One UTF-16 unit is 1 to 6 bytes of JSON, so most values need not be encoded to be measured. */
-function fitsValueLimit(value: string): boolean {
+export function fitsValueLimit(value: string): boolean {
   if (value.length > MAX_VALUE_BYTES) return false;
   return 2 + 6 * value.length <= MAX_VALUE_BYTES || encodedBytes(value) <= MAX_VALUE_BYTES;
 }

@@ -11,10 +11,17 @@ import type { Uid } from '../composable-paxos.ts';
 import type { Clock, Messenger } from '../environment.ts';
 import { isRequestId } from '../fields.ts';
 import { Alarm } from '../io/alarm.ts';
-import { type PoolResult, SessionPool } from '../io/client/session-pool.ts';
+import {
+  type Limits,
+  type PoolResult,
+  SessionPool,
+  type WriteRequest,
+} from '../io/client/session-pool.ts';
+import { WriteGroups } from '../io/client/write-groups.ts';
 import { addressesOf } from '../io/cluster.ts';
 import type { SessionRequest } from '../layers/clients/session.ts';
 import type { ClientMessage } from '../messages.ts';
+import { groupIdOf } from '../store/groups.ts';
 import { type MembersChange, NO_CHANGE } from '../store/messages/messages.ts';
 import { messengerWith } from '../store/messenger-with.ts';
 import { isRecord } from '../validation/shapes.ts';
@@ -146,7 +153,13 @@ class EmbeddedNode {
   readonly #network: NodeNetwork;
   /** The requests of open calls, once they have been sent. */
   readonly #sentRequests = new Set<RequestId>();
-  readonly #outcomes = new RecentOutcomes((request) => this.#sentRequests.has(request));
+  readonly #outcomes = new RecentOutcomes(
+    (request) => this.#sentRequests.has(request) || this.#sentRequests.has(groupIdOf(request)),
+  );
+  readonly #groups = new WriteGroups(
+    (write, limits) => this.#sendWrite(write, limits),
+    setImmediate,
+  );
   readonly #openCalls = new Set<Promise<PoolResult>>();
   #replica!: EmbeddedReplica; // from `start` on
   #clusterCheck!: ClusterCheck; // from `start` on
@@ -333,7 +346,8 @@ class EmbeddedNode {
       throw new NodeError('UNAVAILABLE', message, { cause: signal.reason });
     }
     const leftMs = Math.max(1, deadlineMs - performance.now());
-    const result = await this.#send(request, leftMs, /* mayMove */ true, signal);
+    const limits = { timeoutMs: leftMs, signal: signal && shareSignal(signal) };
+    const result = await this.#keepOpen(this.#clients.sendRequest(request, limits));
     if (result.outcome !== 'answered') throw explainUnconfirmed(subject, result);
   }
 
@@ -362,13 +376,9 @@ class EmbeddedNode {
     this.#throwIfStopped();
     const request = { type: 'request', value, ...(requestId ? { requestId } : {}) } as const;
     const limitMs = Math.min(timeoutMs, MAX_TIMEOUT_MS);
-    const result = await this.#send(request, limitMs, /* mayMove */ false, signal);
-    let isSent = true;
-    // Another call may be busy with the same request.
-    if (result.requestId !== null && !this.#clients.isInFlight(result.requestId)) {
-      this.#sentRequests.delete(result.requestId);
-      isSent = this.#replica.abandon(result.requestId);
-    }
+    const limits = { timeoutMs: limitMs, mayMove: false, signal: signal && shareSignal(signal) };
+    const result = await this.#keepOpen(this.#groups.add(request, limits));
+    const { isSent } = result;
     const reply = result.outcome === 'answered' ? result.reply : null;
     if (reply?.type !== 'answered') return { result, applied: null, isSent };
     this.#answeredCalls += 1;
@@ -386,15 +396,22 @@ class EmbeddedNode {
     throw new NodeError('STOPPED', `the node takes no more calls: ${why}`, { cause });
   }
 
-  /** Sends a request as an open call, for which `close` waits. */
-  #send(
-    request: SessionRequest,
-    timeoutMs: number,
-    mayMove: boolean,
-    signal: CallOptions['signal'],
-  ): Promise<PoolResult> {
-    const shared = signal && shareSignal(signal);
-    const call = this.#clients.sendRequest(request, timeoutMs, mayMove, shared);
+  /** Sends a write or a group, and tells the replica when its callers no longer wait. */
+  async #sendWrite(
+    write: WriteRequest,
+    limits: Limits,
+  ): Promise<PoolResult & Pick<Call, 'isSent'>> {
+    const result = await this.#clients.sendRequest(write, limits);
+    const { requestId } = result;
+    // Another call may be busy with the same request.
+    if (requestId === null || this.#clients.isInFlight(requestId))
+      return { ...result, isSent: true };
+    this.#sentRequests.delete(requestId);
+    return { ...result, isSent: this.#replica.abandon(requestId) };
+  }
+
+  /** Counts a call as open until it ends, so that `close` waits for it. */
+  #keepOpen<Result extends PoolResult>(call: Promise<Result>): Promise<Result> {
     this.#openCalls.add(call);
     void call.then(() => this.#openCalls.delete(call));
     return call;

@@ -78,6 +78,15 @@ export class ClientTable {
     return this.#entries.get(parseRequestId(request).client)?.answer;
   }
 
+  /** Returns where a request took effect, and its answer; null unless the table has both. */
+  effectOf(request: RequestId): Pick<ClientEntry, 'instanceNumber' | 'answer'> | null {
+    const { client, number } = parseRequestId(request);
+    const entry = this.#entries.get(client);
+    return entry?.number === number
+      ? { instanceNumber: entry.instanceNumber, answer: entry.answer }
+      : null;
+  }
+
   /** Returns the hash of the command that got the answer of `answerTo`, if known. */
   commandHashOf(request: RequestId): number | undefined {
     return this.#entries.get(parseRequestId(request).client)?.commandHash;

@@ -10,6 +10,7 @@
  * The chain thus contains only ordinary commands.
  */
 import { type ClientLink, isUpdate } from '../chain.ts';
+import { writesOf } from './groups.ts';
 import { MAX_LOCKS } from './machine/locks.ts';
 import { getValue, sizeOf, type Tree } from './machine/sorted-map.ts';
 import { type Lock, splitWords } from './machine/state-machine.ts';
@@ -27,7 +28,7 @@ export function mayRenewLock(
   // While the lock cannot be acquired, all requests for it fail, so they can share a batch.
   let mayBeAcquired = holder === undefined && sizeOf(locks) < MAX_LOCKS;
   const position = queue.findIndex(({ id }) => id === link.id);
-  for (const earlier of queue.slice(0, position).map(wordsOf)) {
+  for (const earlier of queue.slice(0, position).flatMap(writesOf).map(wordsOf)) {
     const isSameLock = earlier[1] === name;
     if (mayBeAcquired && earlier[0] === 'lock' && isSameLock && earlier[2] === owner) return true;
     // The release of another lock helps only by making room.

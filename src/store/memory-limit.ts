@@ -2,8 +2,9 @@
  * Keeps a store's state within its memory budget, so that its keys always fit another store with
  * the same budget. Only the server that proposes a command checks this: see `memory.ts`.
  */
-import { isUpdate, type Link } from '../chain.ts';
+import type { Link } from '../chain.ts';
 import type { Refusal } from '../contracts.ts';
+import { writesOf } from './groups.ts';
 import { formatUsage, MAX_LINK_GROWTH } from './machine/memory.ts';
 import type { StateMachine } from './machine/state-machine.ts';
 import { isBatch } from './messages/links.ts';
@@ -33,14 +34,25 @@ export class MemoryLimit {
     return `the store is full: it uses ${usage}: ${remedy}`;
   }
 
+  get hasRoomForAnyLink(): boolean {
+    return this.#freeBytes >= MAX_LINK_GROWTH;
+  }
+
+  /** Returns whether there is room for all commands of a group, beside the reserved bytes. */
+  fitsAll(commands: readonly string[], reservedBytes: number): boolean {
+    const bytes = this.#freeBytes - reservedBytes;
+    // Parse no command while there is room for any link.
+    return bytes >= MAX_LINK_GROWTH || this.growthOf(commands) <= bytes;
+  }
+
   /** Returns whether there is room for this command, if it is applied next. */
   fits(command: string): boolean {
-    return this.#fitsInto(this.#freeBytes, command) || !!this.#machine.needsNoRoom?.(command);
+    return this.fitsAll([command], 0) || !!this.#machine.needsNoRoom?.(command);
   }
 
   /** Refuses a command if it does not fit, or if its room is reserved for waiting commands. */
   checkAdmission(command: string, reservedBytes: number): Refusal | null {
-    if (this.#fitsInto(this.#freeBytes - reservedBytes, command)) return null;
+    if (this.fitsAll([command], reservedBytes)) return null;
     if (!this.fits(command)) return { why: this.fullMessage, master: null, isFull: true };
     // A full store still admits an overwrite that needs no extra memory. But a queued transaction
     // may first delete that key and fill the freed space, so that the overwrite grows the store.
@@ -54,23 +66,18 @@ export class MemoryLimit {
    * caller must have checked that the first command `fits`.
    */
   trim(link: Link): Link {
-    if (!isBatch(link) || this.#freeBytes >= MAX_LINK_GROWTH) return link;
+    if (!isBatch(link) || this.hasRoomForAnyLink) return link;
     let growth = 0;
     const end = link.batch.findIndex((innerLink, index) => {
-      if (isUpdate(innerLink)) growth += this.growthOf(innerLink.update);
+      growth += this.growthOf(writesOf(innerLink).map(({ update }) => update));
       return index > 0 && growth > Math.max(0, this.#freeBytes);
     });
     if (end === -1) return link;
     return end === 1 ? (link.batch[0] as Link) : { ...link, batch: link.batch.slice(0, end) };
   }
 
-  /** Returns an upper bound on the bytes that a command adds to the state. */
-  growthOf(command: string): number {
-    return this.#machine.estimateGrowth?.(command) ?? 0;
-  }
-
-  /** Does not parse the command while there is room for any link. */
-  #fitsInto(bytes: number, command: string): boolean {
-    return bytes >= MAX_LINK_GROWTH || this.growthOf(command) <= bytes;
+  /** Returns an upper bound on the bytes that these commands add to the state. */
+  growthOf(commands: readonly string[]): number {
+    return commands.reduce((sum, line) => sum + (this.#machine.estimateGrowth?.(line) ?? 0), 0);
   }
 }

@@ -1,7 +1,7 @@
 /**
- * A pool of client sessions inside the server. Each HTTP request, and each call to a node of the
- * library, is executed by a session that acts like the command-line client, with the same request
- * ids and retries. Messages to the local replica bypass the network.
+ * A pool of client sessions inside the server. Each read, and each group of writes, from HTTP or
+ * from a node's program is sent by a session that acts like the command-line client, with the same
+ * request ids and retries. Messages to the local replica bypass the network.
  */
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
@@ -10,6 +10,7 @@ import type { Uid } from '../../composable-paxos.ts';
 import { ClientSession, type Outcome, type SessionRequest } from '../../layers/clients/session.ts';
 import type { ClientMessage, Reply } from '../../messages.ts';
 import { MAX_CLIENT_TABLE_SIZE } from '../../store/client-table.ts';
+import { toGroupClient } from '../../store/groups.ts';
 import { Alarm } from '../alarm.ts';
 
 /** The outcome of a read or write, with its request id if it was a write. */
@@ -23,6 +24,20 @@ type Signal =
       removeEventListener(type: 'abort', listener: () => void): void;
     }
   | undefined;
+
+/** How a request is sent. */
+export interface Limits {
+  readonly timeoutMs: number;
+  /** Whether to try other servers. The default is true. */
+  readonly mayMove?: boolean;
+  readonly signal?: Signal;
+  /** For a group: the number of its writes. */
+  readonly size?: number;
+  /** For a write that has an id: whether no copy of it can be waiting at a server. */
+  readonly isFirstAttempt?: boolean;
+}
+
+export type WriteRequest = Extract<SessionRequest, { type: 'request' }>;
 type ReplyHandler = (from: Uid, reply: Reply) => boolean;
 
 /** Returns a random client id: 16 hexadecimal digits. */
@@ -31,14 +46,8 @@ export function newClientId(): string {
 }
 
 /** Whether a request is a write, as opposed to a query or a status request. */
-function isWrite(request: SessionRequest): request is Extract<SessionRequest, { type: 'request' }> {
+function isWrite(request: SessionRequest): request is WriteRequest {
   return request.type === 'request';
-}
-
-/** Returns whether the caller may send this write again under its id. */
-function mayBeRetried(outcome: Outcome): boolean {
-  if (outcome.outcome !== 'refused') return outcome.outcome === 'unknown';
-  return outcome.isProvisional === true;
 }
 
 interface PooledSession {
@@ -106,20 +115,20 @@ export class SessionPool {
   }
 
   /**
-   * Sends a request, and retries until the timeout or an abort. Tries other servers only if
-   * `mayMove`. If two sessions send one request, the answer goes to the one that sent last. The
-   * other one gets it with its next retry.
+   * Sends a request, and retries until the timeout or an abort. If two sessions send one request,
+   * the answer goes to the one that sent last. The other one gets it with its next retry.
    */
-  async sendRequest(
-    request: SessionRequest,
-    timeoutMs: number,
-    mayMove = true,
-    signal?: Signal,
-  ): Promise<PoolResult> {
-    if (!isWrite(request)) return this.#sendWithSession(request, timeoutMs, mayMove, signal);
+  sendRequest(request: SessionRequest, limits: Limits): Promise<PoolResult> {
+    return isWrite(request)
+      ? this.#sendWrite(request, limits)
+      : this.#sendWithSession(request, limits);
+  }
+
+  async #sendWrite(request: WriteRequest, limits: Limits): Promise<PoolResult> {
     const { requestId = null } = request;
+    const { timeoutMs, signal, size = 1 } = limits;
     const deadlineMs = performance.now() + timeoutMs;
-    const slot = this.#acquireWriteSlot(timeoutMs, signal);
+    const slot = this.#acquireWriteSlots(size, timeoutMs, signal);
     const hasSlot = await slot;
     const remainingMs = slot === true ? timeoutMs : deadlineMs - performance.now();
     try {
@@ -129,9 +138,9 @@ export class SessionPool {
         // A write that comes with an id may be a retry, whose first attempt can still take effect.
         return { outcome: requestId === null ? 'not asked' : 'unknown', lastWord: why, requestId };
       }
-      return await this.#sendWithSession(request, remainingMs, mayMove, signal);
+      return await this.#sendWithSession(request, { ...limits, timeoutMs: remainingMs });
     } finally {
-      if (hasSlot) this.#releaseWriteSlot();
+      if (hasSlot) this.#releaseWriteSlots(size);
     }
   }
 
@@ -152,13 +161,9 @@ export class SessionPool {
    * is queued behind many others. So each voter gets an equal share of the table, and one more
    * share is left for all other clients. Returns false if the write gives up before its turn.
    */
-  #acquireWriteSlot(timeoutMs: number, signal?: Signal): boolean | Promise<boolean> {
-    const maxWrites = Math.max(
-      1,
-      Math.floor(MAX_CLIENT_TABLE_SIZE / (this.getVoters().length + 1)),
-    );
-    if (this.#activeWrites < maxWrites) {
-      this.#activeWrites += 1;
+  #acquireWriteSlots(size: number, timeoutMs: number, signal?: Signal): boolean | Promise<boolean> {
+    if (this.#hasFreeSlot && this.#queuedWrites.size === 0) {
+      this.#activeWrites += size;
       return true;
     }
     return new Promise((resolve) => {
@@ -168,6 +173,7 @@ export class SessionPool {
         alarm.cancel();
         signal?.removeEventListener('abort', giveUp);
         this.#queuedWrites.delete(finish);
+        if (hasSlot) this.#activeWrites += size;
         resolve(hasSlot);
       };
       signal?.addEventListener('abort', giveUp);
@@ -175,33 +181,35 @@ export class SessionPool {
     });
   }
 
-  /** Passes a slot on to the oldest queued write, or frees it. */
-  #releaseWriteSlot(): void {
-    const [next] = this.#queuedWrites;
-    if (next === undefined) this.#activeWrites -= 1;
-    else next(true);
+  get #hasFreeSlot(): boolean {
+    return this.#activeWrites < Math.floor(MAX_CLIENT_TABLE_SIZE / (this.getVoters().length + 1));
   }
 
-  #sendWithSession(
-    request: SessionRequest,
-    timeoutMs: number,
-    mayMove: boolean,
-    signal?: Signal,
-  ): Promise<PoolResult> {
+  /** Frees slots, and passes them on to the oldest queued writes. */
+  #releaseWriteSlots(size: number): void {
+    this.#activeWrites -= size;
+    for (const finish of this.#queuedWrites) {
+      if (!this.#hasFreeSlot) return;
+      finish(true);
+    }
+  }
+
+  #sendWithSession(request: SessionRequest, limits: Limits): Promise<PoolResult> {
+    const { timeoutMs, mayMove = true, signal, isFirstAttempt = false } = limits;
     const pooled = this.#takeSession(this.getVoters());
     pooled.requestId = null;
     return new Promise((resolve) => {
       const server = this.#pickServer(mayMove);
       const reached = this.#getCurrentInstance();
-      const options = { server, timeoutMs, mayMove, reached };
+      const options = { server, timeoutMs, mayMove, reached, isFirstAttempt };
       const giveUp = pooled.session.giveUp.bind(pooled.session);
       signal?.addEventListener('abort', giveUp);
       pooled.session.inquire(request, options, (outcome) => {
         signal?.removeEventListener('abort', giveUp);
         for (const id of pooled.pendingIds) this.replyHandlers.delete(id);
         pooled.pendingIds.clear();
-        // The session's next request would replace this one in the client table.
-        const isReusable = !isWrite(request) || !mayBeRetried(outcome);
+        // The write may be sent again, and the session's next one would replace it in the client table.
+        const isReusable = !isWrite(request) || !['unknown', 'refused'].includes(outcome.outcome);
         if (isReusable) this.#idleSessions.push(pooled);
         else this.#sessions.delete(pooled);
         resolve({ requestId: pooled.requestId, ...outcome });
@@ -223,7 +231,7 @@ export class SessionPool {
   }
 
   #createSession(uids: readonly Uid[]): PooledSession {
-    const session = new ClientSession(newClientId(), uids, {
+    const session = new ClientSession(toGroupClient(newClientId()), uids, {
       after: (delayMs, callback) => new Alarm(delayMs, callback),
       send: (to, message) => {
         if (message.type === 'propose') return; // has no request id; sessions never send it

@@ -2,11 +2,20 @@
 import { performance } from 'node:perf_hooks';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import { newClientId, SessionPool } from '../client/session-pool.ts';
+import { WriteGroups } from '../client/write-groups.ts';
 
 /** The time after which a ping is repeated. It may have been lost, or have overtaken the poll. */
 const PING_INTERVAL_MS = 200;
 
 export class ClientPool extends SessionPool {
+  /**
+   * `Connections` starts the handlers of one turn together. They have all made their writes by the
+   * next tick, before a datagram can be read that would overtake those.
+   */
+  readonly groups = new WriteGroups(
+    (write, limits) => this.sendRequest(write, limits),
+    process.nextTick,
+  );
   /** The server in this process. Its `pollPeers` sends each peer a message between servers. */
   ownServer: { readonly uid: Uid; pollPeers(): void; waitsFor(): readonly Uid[] } | null = null;
 

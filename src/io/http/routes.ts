@@ -292,7 +292,10 @@ function commandFailedError(answer: string, status: number, requestId: string): 
 }
 
 async function fetchStatus({ clients, patienceMs }: RequestContext): Promise<StatusReply> {
-  const result = await clients.sendRequest({ type: 'status' }, patienceMs, /* mayMove */ false);
+  const result = await clients.sendRequest(
+    { type: 'status' },
+    { timeoutMs: patienceMs, mayMove: false },
+  );
   if (result.outcome === 'answered' && result.reply.type === 'status_report') return result.reply;
   throw unavailableError(`this server's replica did not report its status within ${patienceMs} ms`);
 }

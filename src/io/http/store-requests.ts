@@ -2,12 +2,12 @@
 
 import { performance } from 'node:perf_hooks';
 import { parseRequestId } from '../../chain.ts';
-import { encodedBytes, MAX_VALUE_BYTES } from '../../fields.ts';
+import { encodedBytes, fitsValueLimit, MAX_VALUE_BYTES } from '../../fields.ts';
 import type { SessionRequest } from '../../layers/clients/session.ts';
 import { hashCommand } from '../../store/client-table.ts';
 import type { FoundReply } from '../../store/messages/messages.ts';
 import { COPY_WARNING } from '../client/refusal-text.ts';
-import type { PoolResult } from '../client/session-pool.ts';
+import type { PoolResult, WriteRequest } from '../client/session-pool.ts';
 import type { HttpResponse, RequestContext, ServedReplica } from './context.ts';
 import { HttpError, requestIdHeader } from './http-error.ts';
 
@@ -61,14 +61,14 @@ export async function sendCommand(
   command: string,
   { requestId, ...fields }: { readonly requestId: string | null; readonly isCreateOnly?: true },
 ): Promise<PoolResult> {
-  const bytes = encodedBytes(command);
-  if (bytes > MAX_VALUE_BYTES) {
+  if (!fitsValueLimit(command)) {
+    const bytes = encodedBytes(command);
     const message = `the encoded command has ${bytes} bytes, and the limit is ${MAX_VALUE_BYTES}`;
     throw new HttpError(413, message);
   }
-  const { clients, patienceMs, replica } = context;
+  const { patienceMs, replica } = context;
   const request = { type: 'request', value: command, ...fields } as const;
-  if (requestId === null) return clients.sendRequest(request, patienceMs);
+  if (requestId === null) return sendWrite(context, request, patienceMs);
   const deadlineMs = performance.now() + patienceMs;
   const { since } = parseRequestId(requestId);
   if (since > (replica.reached ?? replica.instanceNumber)) {
@@ -76,7 +76,18 @@ export async function sendCommand(
     if (lastWord !== null) return { outcome: 'unknown', lastWord, requestId };
   }
   const leftMs = Math.max(1, Math.ceil(deadlineMs - performance.now()));
-  return clients.sendRequest({ ...request, requestId }, leftMs);
+  return sendWrite(context, { ...request, requestId }, leftMs);
+}
+
+/** A leaderless server orders each command by its keys, so it takes no groups. */
+function sendWrite(
+  context: RequestContext,
+  write: WriteRequest,
+  timeoutMs: number,
+): Promise<PoolResult> {
+  const { replica, clients } = context;
+  if (replica.hasOneOrder === false) return clients.sendRequest(write, { timeoutMs });
+  return clients.groups.add(write, { timeoutMs });
 }
 
 /**
@@ -189,7 +200,7 @@ export async function runQuery(context: RequestContext, queryText: string): Prom
     isLocal || replica.hasLeases
       ? { type: 'query', query: queryText, isLocal }
       : { type: 'quorum_query', query: queryText };
-  const result = await clients.sendRequest(request, patienceMs, /* mayMove */ !isLocal);
+  const result = await clients.sendRequest(request, { timeoutMs: patienceMs, mayMove: !isLocal });
   if (result.outcome === 'answered' && result.reply.type === 'found') return result.reply;
   throw unavailableError(
     `no server could answer the read within ${patienceMs} ms (${failureReasonOf(result)})`,

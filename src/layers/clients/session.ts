@@ -98,6 +98,8 @@ export interface Options {
    * servers for one.
    */
   readonly reached?: number | null;
+  /** For a request that has an id: true if it is no retry, so that no server has queued it. */
+  readonly isFirstAttempt?: boolean;
 }
 
 type OnOutcome = (outcome: Outcome) => void;
@@ -184,7 +186,7 @@ export class ClientSession {
     const message = { requestId: this.#newId(reached), ...request };
     const end = this.#end.bind(this);
     const operation = new Operation(message, options, this.#uids, this.#environment, end);
-    if ('requestId' in request) operation.markAsRetry();
+    if ('requestId' in request && !options.isFirstAttempt) operation.markAsRetry();
     this.#begin(operation);
   }
 

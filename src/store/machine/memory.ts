@@ -49,10 +49,10 @@ export function formatUsage(usedBytes: number, allowedBytes: number): string {
 /** The overhead of a key-value entry besides its text: its objects and its map node. */
 const ENTRY_BYTES = 250;
 /**
- * An upper bound on the bytes that one link adds to the state. The worst link is a transaction of
- * tiny parts: each has 12 bytes of JSON, and adds an entry.
+ * An upper bound on the bytes that one link adds to the state. The worst link is a batch of groups of
+ * tiny commands: each has 9 bytes of JSON, and adds an entry.
  */
-export const MAX_LINK_GROWTH = (MAX_VALUE_BYTES / 10) * ENTRY_BYTES;
+export const MAX_LINK_GROWTH = (MAX_VALUE_BYTES / 8) * ENTRY_BYTES;
 /** The overhead of a link besides its command: its object and its ids. */
 export const LINK_BYTES = 150;
 /** In a snapshot, a character outside of ASCII is written like `\u00e9`. */

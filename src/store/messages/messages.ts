@@ -44,6 +44,7 @@ import {
   type RecordOf,
   type Shape,
 } from '../../validation/shapes.ts';
+import { MAX_GROUP_WRITES } from '../groups.ts';
 import './links.ts'; // a server that accepts these links must be able to apply them
 import type { BatchLink } from './links.ts';
 import type { MembersLink, Role, Roster } from './members-link.ts';
@@ -247,17 +248,21 @@ const isMemberReport = isObjectWithAtLeast({
   open: orNull(isPositiveInteger),
 });
 
+const isWriteAnswer = isObjectOf({ instanceNumber: isPositiveInteger, answer: isShortText });
+
 export const STORE_REPLY_SCHEMAS = {
   /**
    * The answer to a command, which was chosen in this instance. Leaderless mode sets `isVersion`:
    * `instanceNumber` is then the version that the command gave its keys. `commandHash` tells which
-   * command took effect under this request id: see `client-table.ts`.
+   * command took effect under this request id: see `client-table.ts`. The reply to a group
+   * has the answers of its `writes`, with null for one that is forgotten: see `groups.ts`.
    */
   answered: {
     ...answerFields,
     answer: isShortText,
     isVersion: orMissing(isBoolean),
     commandHash: orMissing(isCount),
+    writes: orMissing(isListOf(orNull(isWriteAnswer), MAX_GROUP_WRITES)),
   },
   /** The result of a query. `isCurrent` is false if it may be stale. */
   found: { ...answerFields, found: orNull(isQueryResult), isCurrent: isBoolean },

@@ -2,6 +2,8 @@
 
 export const STORE_REASON = {
   unexpectedChunk: 'I am not waiting for this part',
+  // Why a server refuses a group of writes.
+  splitGroup: 'not all writes of this group can be taken: send each alone',
   // Why a server does not propose a create-only lock.
   wouldRenew: 'it could renew a lock of the same owner',
   // Why a server refuses a membership change.

@@ -41,7 +41,8 @@ test('a pool neither keeps nor reuses a session whose write a full store has ref
     () => 1,
     (to, message) => queueMicrotask(() => pool.receive(to, { ...message, ...refusal } as Reply)),
   );
-  const write = () => pool.sendRequest({ type: 'request', value: 'set a 1' }, 60_000);
+  const write = () =>
+    pool.sendRequest({ type: 'request', value: 'set a 1' }, { timeoutMs: 60_000 });
   const clients = [await write(), await write()].map(({ requestId }) => requestId?.split('-')[0]);
   assert.notEqual(clients[0], clients[1]);
   assert.equal(pool.requestsInFlight, 0); // it counts every kept session that is not idle

@@ -505,7 +505,8 @@ suite('the client pool of the HTTP server', () => {
       queueMicrotask(() => clients.receive(to, { ...answer, requestId }));
     };
     const clients = new ClientPool(() => uids, pickServer, getOpenInstance, send);
-    const ask = () => clients.sendRequest({ type: 'request', value: 'set a 1' }, 1_000);
+    const ask = () =>
+      clients.sendRequest({ type: 'request', value: 'set a 1' }, { timeoutMs: 1_000 });
     await ask();
     await ask();
     assert.equal(clientIds.size, 1);
@@ -519,7 +520,8 @@ suite('the client pool of the HTTP server', () => {
     const uids = Array(5_000).fill('A');
     const send = (_to: Uid, message: ClientMessage) => sent.push(message);
     const clients = new ClientPool(() => uids, pickServer, getOpenInstance, send);
-    const ask = () => clients.sendRequest({ type: 'request', value: 'set a 1' }, 100);
+    const ask = () =>
+      clients.sendRequest({ type: 'request', value: 'set a 1' }, { timeoutMs: 100 });
     const [first, second] = await Promise.all([ask(), ask()]);
     assert.deepEqual([first.outcome, second.outcome], ['unknown', 'not asked']);
     assert.equal(sent.length, 1);

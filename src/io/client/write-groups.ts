@@ -1,0 +1,84 @@
+/** Collects the writes of one turn of the event loop, and sends them as groups: see `groups.ts`. */
+import { performance } from 'node:perf_hooks';
+import { encodedBytes } from '../../fields.ts';
+import { formatGroup, MAX_GROUP_WRITES, outcomeOfWrite, writeIdOf } from '../../store/groups.ts';
+import { MAX_PART_BYTES } from '../../store/messages/messages.ts';
+import type { Limits, PoolResult, WriteRequest } from './session-pool.ts';
+
+/** Writes that share one session, and so its timeout and its signal. */
+interface Group<Result> {
+  readonly limits: Limits;
+  readonly writes: {
+    readonly request: WriteRequest;
+    resolve(result: Result | Promise<Result>): void;
+  }[];
+  /** The size of the commands as JSON. Infinity if the first write must travel alone. */
+  bytes: number;
+}
+
+export class WriteGroups<Result extends PoolResult = PoolResult> {
+  readonly #send: (request: WriteRequest, limits: Limits) => Promise<Result>;
+  readonly #afterTurn: (flush: () => void) => void;
+  /** The groups of this turn, oldest first. */
+  #groups: Group<Result>[] = [];
+
+  /** `send` sends one request. `afterTurn` must call `flush` when the turn's writes have come. */
+  constructor(
+    send: (request: WriteRequest, limits: Limits) => Promise<Result>,
+    afterTurn: (flush: () => void) => void,
+  ) {
+    this.#send = send;
+    this.#afterTurn = afterTurn;
+  }
+
+  /** Sends a write after all earlier ones, and resolves with its own outcome and request id. */
+  add(request: WriteRequest, limits: Limits): Promise<Result> {
+    if (this.#groups.length === 0) this.#afterTurn(this.#flush);
+    const bytes = mustTravelAlone(request) ? Number.POSITIVE_INFINITY : encodedBytes(request.value);
+    let group = this.#groups.at(-1);
+    if (group === undefined || !mayJoin(group, bytes, limits)) {
+      group = { limits, writes: [], bytes: 0 };
+      this.#groups.push(group);
+    }
+    group.bytes += bytes;
+    const { writes } = group;
+    return new Promise((resolve) => writes.push({ request, resolve }));
+  }
+
+  readonly #flush = (): void => {
+    for (const group of this.#groups.splice(0)) {
+      const [only] = group.writes;
+      if (group.writes.length > 1) void this.#sendGroup(group);
+      else only?.resolve(this.#send(only.request, group.limits));
+    }
+  };
+
+  async #sendGroup({ writes, limits }: Group<Result>): Promise<void> {
+    const deadlineMs = performance.now() + limits.timeoutMs;
+    const value = formatGroup(writes.map(({ request }) => request.value));
+    const result = await this.#send({ type: 'request', value }, { ...limits, size: writes.length });
+    for (const [index, { request, resolve }] of writes.entries()) {
+      const requestId = result.requestId && writeIdOf(result.requestId, index);
+      const outcome = outcomeOfWrite(result, index);
+      if (outcome !== null) {
+        resolve({ ...result, ...outcome, requestId });
+        continue;
+      }
+      const timeoutMs = Math.max(1, deadlineMs - performance.now());
+      const isFirstAttempt = !(result.outcome === 'refused' && result.wasResent);
+      const alone = { ...request, ...(requestId && { requestId }) };
+      resolve(this.#send(alone, { ...limits, timeoutMs, isFirstAttempt }));
+    }
+  }
+}
+
+/** A group has one line for each write, and no room for an id or a flag. */
+function mustTravelAlone({ requestId, isCreateOnly, value }: WriteRequest): boolean {
+  return requestId !== undefined || isCreateOnly === true || value.includes('\n');
+}
+
+/** A group stays small enough for every system's datagrams. Long values would gain nothing. */
+function mayJoin(group: Group<unknown>, bytes: number, { timeoutMs, signal }: Limits): boolean {
+  const hasRoom = group.writes.length < MAX_GROUP_WRITES && group.bytes + bytes <= MAX_PART_BYTES;
+  return hasRoom && group.limits.timeoutMs === timeoutMs && group.limits.signal === signal;
+}
