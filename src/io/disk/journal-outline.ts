@@ -33,7 +33,11 @@ export function readOutline(source: JournalSource): ServerState {
 function applyToOutline(before: object | null, line: JournalEntry): object {
   const keptChange = line.change.in?.['kept'] as RecordChange | undefined;
   delete keptChange?.in?.['blocks']; // the log's full blocks: see `LinkBlocks`
-  const state = applyJournalEntry(before, line) as ServerState;
+  const copy = line.change.copy?.filter(({ to }) => !to.includes('blocks')) ?? [];
+  const state = applyJournalEntry(before, {
+    ...line,
+    change: { ...line.change, copy },
+  }) as ServerState;
   for (const field of Object.values(state.kept ?? {})) {
     const parts = isRecord(field) ? field['parts'] : null;
     if (Array.isArray(parts)) parts.splice(MAX_SNAPSHOT_PARTS);

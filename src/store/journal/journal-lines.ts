@@ -39,6 +39,17 @@ export interface RecordChange {
   readonly unset?: readonly string[];
   /** Changes inside fields that are themselves records or lists. */
   readonly in?: Record<string, StateChange>;
+  /** Only in the change of a whole line: the values that it leaves out. See `journal-copies.ts`. */
+  readonly copy?: readonly Copy[];
+}
+
+/** The keys that lead to a part of a value. */
+export type Path = readonly (string | number)[];
+
+/** A value that belongs at the path `to` of a change, and is at `from` in the state before it. */
+export interface Copy {
+  readonly to: Path;
+  readonly from: Path;
 }
 
 /** The changes of a list. */

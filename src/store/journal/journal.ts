@@ -26,6 +26,7 @@ import type { ServerState } from '../../state.ts';
 import { NEWER_VERSION_MESSAGE, NewerVersionError } from '../../validation/format-version.ts';
 import { isRecord } from '../../validation/shapes.ts';
 import { checkpointLines, countNestedEntries, estimatedLength } from './journal-checkpoint.ts';
+import { fillCopies, withCopies } from './journal-copies.ts';
 import {
   concatBytes,
   JOURNAL_VERSION,
@@ -143,17 +144,19 @@ export class Journal {
    * now on, so a caller that fails to write them must stop the server.
    */
   save(state: ServerState): JournalWrite {
-    const change = this.#state === null || this.isOutdated ? 'rewrite' : diff(this.#state, state);
+    const before = this.#state;
+    const change = before === null || this.isOutdated ? 'rewrite' : diff(before, state);
     this.#state = state;
     if (change === 'rewrite' || (change !== null && this.#isTooLarge(change))) {
       return { line: null, piece: this.#writeFullCheckpoint(state) };
     }
     const thresholdBytes = Math.max(this.#limitBytes, this.#checkpointBytes);
-    const line = this.#encoder.encode(change ?? {});
+    const body = withCopies((change ?? {}) as RecordChange, before as ServerState);
+    const line = this.#encoder.encode(body);
     if (line.length > thresholdBytes)
       return { line: null, piece: this.#writeFullCheckpoint(state) };
     const needsCompaction = this.#encoder.bytes - this.#checkpointBytes > thresholdBytes;
-    this.#next?.add(change ?? {});
+    this.#next?.add(body);
     // This change is also queued for the new journal. Each piece must therefore be longer than the
     // line, or the new journal would never catch up.
     const maxBytes = this.#pieceBytes + (this.#next === null ? 0 : line.length);
@@ -263,6 +266,7 @@ export function replayUpToGap(
 /** Applies one line to `state` in place and returns the result. Throws if it does not apply. */
 export function applyJournalEntry(state: object | null, line: JournalEntry): object {
   try {
+    fillCopies(line.change, state);
     const after = line.entry === 1 ? line.state : applyChange(state, line.change);
     if (isRecord(after)) return after;
   } catch {
