@@ -10,13 +10,13 @@
  * A busy master yields to the event loop before it proposes, so that requests that have arrived but
  * are still unread can join the batch. It yields again as long as the queue grows, but it never
  * waits for a request. A master counts as busy if changes are waiting when a link is chosen, or if
- * that link was a batch: its clients get their answers together, and tend to return together.
+ * that link held several writes: its clients get their answers together, and tend to return together.
  *
  * A replica applies a batch link by link, and deduplicates each link separately: a request that
  * took effect earlier changes nothing. This layer only creates batches. `links.ts` applies them,
  * with or without the layer.
  *
- * Three rules bound a batch, besides the size of a datagram:
+ * Two rules bound a batch, besides the size of a datagram:
  *
  *   1. *A batch is a prefix of the queue, without gaps.* The replicated state records only the id
  *      of each server's last applied link. When a server finds the id of one of its queued links
@@ -26,16 +26,16 @@
  *   2. *A batch has at most one request of each client.* A replica remembers only a client's latest
  *      request and its answer, so a second request would overwrite the first before the first was
  *      answered.
- *   3. *A batch has no more links than `MAX_REMEMBERED_CLIENTS`*, for the same reason.
  */
 
-import { type ClientLink, type Link, type LinkId, parseRequestId } from '../chain.ts';
+import { type ClientLink, isUpdate, type Link, type LinkId, parseRequestId } from '../chain.ts';
 import type { Timer } from '../environment.ts';
 import { encodedBytes } from '../fields.ts';
 import type { Constructor, ReplicatedValue } from '../replicated-value.ts';
 import type { UpdateQueue } from '../update-queue.ts';
+import { isGroup } from './groups.ts';
 import { type BatchLink, isBatch } from './messages/links.ts';
-import { MAX_BATCH_BYTES, MAX_BATCH_LINKS } from './messages/messages.ts';
+import { MAX_BATCH_BYTES, MAX_BATCH_LINKS, MIN_LINK_BYTES } from './messages/messages.ts';
 
 /** The time after which a master stops yielding. Under many reads, each yield takes long. */
 const MAX_YIELD_MS = 5;
@@ -65,7 +65,7 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
     protected override advanced(link: Link | null): void {
       this.#hasProposed = false;
       super.advanced(link);
-      this.#isAfterBatch = link !== null && isBatch(link);
+      this.#isAfterBatch = link !== null && (isBatch(link) || isGroup(link));
       if (this.waitingCount > 0) this.#startYielding();
     }
 
@@ -85,11 +85,20 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
       const { clock } = this.environment;
       this.#yieldTimer = clock.after(0, () => {
         const { length } = this.queuedLinks;
-        if (length > lengthBefore && length < MAX_BATCH_LINKS && clock.now() < deadlineMs) {
+        if (length > lengthBefore && !this.#fillsBatch && clock.now() < deadlineMs) {
           return this.#yieldWhileQueueGrows(length, deadlineMs);
         }
         this.#yieldTimer = null;
         this.pursue();
+      });
+    }
+
+    /** Whether the queue certainly holds a full batch. It encodes no link to find out. */
+    get #fillsBatch(): boolean {
+      let bytes = 0;
+      return this.queuedLinks.some((link) => {
+        bytes += MIN_LINK_BYTES + (isUpdate(link) ? link.update.length : 0);
+        return bytes >= this.maxBatchBytes;
       });
     }
 
@@ -136,7 +145,7 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
       const clients = new Set<string>();
       // The size of the JSON array: its brackets, its links, and a comma after all but the last.
       let bytes = '[]'.length - ','.length;
-      for (const link of this.queuedLinks.slice(0, MAX_BATCH_LINKS)) {
+      for (const link of this.queuedLinks) {
         bytes += encodedBytes([link]) - '[]'.length + ','.length;
         if (bytes > maxBytes || this.reasonToDrop(link) !== null) break;
         const client = clientOf(link);
@@ -149,7 +158,7 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
 
     /**
      * Counts the queued links that are already chosen: those up to and including `latestId`, the id
-     * of this server's last applied link. Relies on rules 1 and 3.
+     * of this server's last applied link. Relies on rule 1.
      */
     protected override countDone(latestId: LinkId): number {
       return this.queuedLinks.slice(0, MAX_BATCH_LINKS).findIndex(({ id }) => id === latestId) + 1;

@@ -40,6 +40,8 @@ interface ClientEntry {
   readonly answer: string;
   /** Undefined in a snapshot from before release 2.0. So the digest leaves it out. */
   readonly commandHash: number | undefined;
+  /** What the entry adds to the digest. */
+  readonly hash: number;
 }
 
 /** A table entry in a snapshot. */
@@ -48,7 +50,7 @@ type ClientEntryPiece = readonly [
   requestNumber: number,
   instanceNumber: number,
   answer: string,
-  commandHash?: number,
+  commandHash?: number | undefined,
 ];
 
 /**
@@ -73,23 +75,11 @@ export class ClientTable {
     return requestStatusFromLatest(latestRequest, this.#forgottenUpTo, request);
   }
 
-  /** Returns the answer to the latest request of the client that sent `request`, if known. */
-  answerTo(request: RequestId): string | undefined {
-    return this.#entries.get(parseRequestId(request).client)?.answer;
-  }
-
-  /** Returns where a request took effect, and its answer; null unless the table has both. */
-  effectOf(request: RequestId): Pick<ClientEntry, 'instanceNumber' | 'answer'> | null {
+  /** Returns the entry of a request; null unless it is the latest of its client to take effect. */
+  entryOf(request: RequestId): ClientEntry | null {
     const { client, number } = parseRequestId(request);
     const entry = this.#entries.get(client);
-    return entry?.number === number
-      ? { instanceNumber: entry.instanceNumber, answer: entry.answer }
-      : null;
-  }
-
-  /** Returns the hash of the command that got the answer of `answerTo`, if known. */
-  commandHashOf(request: RequestId): number | undefined {
-    return this.#entries.get(parseRequestId(request).client)?.commandHash;
+    return entry?.number === number ? entry : null;
   }
 
   /**
@@ -100,7 +90,7 @@ export class ClientTable {
     const { client, number } = parseRequestId(request);
     this.#remove(client);
     // The answer may be a substring of a long command. A copy does not keep that command in memory.
-    this.#put(client, { number, instanceNumber, answer: detachString(answer), commandHash });
+    this.#put([client, number, instanceNumber, detachString(answer), commandHash]);
     if (this.#entries.size <= this.#maxClients) return;
     for (const [oldest, entry] of this.#entries) {
       this.#remove(oldest);
@@ -140,10 +130,9 @@ export class ClientTable {
         'invalid client table entry in the snapshot: expected [client, request number, ' +
           `instance number, answer of at most ${MAX_ANSWER_LENGTH} characters, hash]`,
       );
-    const [client, number, instanceNumber, answer, commandHash] = piece;
-    if (this.#entries.has(client))
+    if (this.#entries.has(piece[0]))
       throw new Error('invalid snapshot: its client table has two entries for one client');
-    this.#put(client, { number, instanceNumber, answer, commandHash });
+    this.#put(piece);
   }
 
   /** The digest of the table, as eight hexadecimal digits. */
@@ -151,14 +140,14 @@ export class ClientTable {
     return this.#digest.toString();
   }
 
-  #put(client: string, entry: ClientEntry): void {
-    this.#entries.set(client, entry);
-    this.#digest.add(client, formatForDigest(entry));
+  #put([client, number, instanceNumber, answer, commandHash]: ClientEntryPiece): void {
+    const hash = this.#digest.add(client, `${number} ${instanceNumber} ${answer}`);
+    this.#entries.set(client, { number, instanceNumber, answer, commandHash, hash });
   }
 
   #remove(client: string): void {
     const entry = this.#entries.get(client);
-    if (entry !== undefined) this.#digest.remove(client, formatForDigest(entry));
+    if (entry !== undefined) this.#digest.subtract(entry.hash);
     this.#entries.delete(client);
   }
 
@@ -168,10 +157,6 @@ export class ClientTable {
     this.#digest.add('', `${instanceNumber}`);
     this.#forgottenUpTo = instanceNumber;
   }
-}
-
-function formatForDigest({ number, instanceNumber, answer }: ClientEntry): string {
-  return `${number} ${instanceNumber} ${answer}`;
 }
 
 function isNonNegativeInteger(value: unknown): value is number {

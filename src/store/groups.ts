@@ -79,6 +79,10 @@ export function parseGroup(request: RequestId, value: string): readonly string[]
   return commands.length === size ? commands : null;
 }
 
+export function isGroup(link: Link): boolean {
+  return isUpdate(link) && 'request' in link && parseGroupSize(link.request, link.update) !== null;
+}
+
 /** Returns the writes of a group, each as a link with its own request id; null for other links. */
 export function ungroup(link: Link): readonly UpdateWithRequestId[] | null {
   if (!isUpdate(link) || !('request' in link)) return null;

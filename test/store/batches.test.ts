@@ -2,7 +2,13 @@
 
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { type ClientLink, EMPTY_CHAIN, type Link, type RequestId } from '../../src/chain.ts';
+import {
+  type ClientLink,
+  EMPTY_CHAIN,
+  type Link,
+  MAX_REMEMBERED_CLIENTS,
+  type RequestId,
+} from '../../src/chain.ts';
 import { encodedBytes } from '../../src/fields.ts';
 import { isShortEnough } from '../../src/io/udp/udp-messenger.ts';
 import { ClientAnswers } from '../../src/layers/clients/answers.ts';
@@ -20,11 +26,7 @@ import { mayRenewLock } from '../../src/store/create-only.ts';
 import { MAX_LOCKS } from '../../src/store/machine/locks.ts';
 import { withKey } from '../../src/store/machine/sorted-map.ts';
 import { applyLink, isBatch, unbatchLink } from '../../src/store/messages/links.ts';
-import {
-  MAX_BATCH_BYTES,
-  MAX_BATCH_LINKS,
-  MAX_PART_BYTES,
-} from '../../src/store/messages/messages.ts';
+import { MAX_BATCH_BYTES, MAX_PART_BYTES } from '../../src/store/messages/messages.ts';
 import { LogReplica, MasterStoreReplica, StoreReplica } from '../../src/store/replicas.ts';
 import { Store } from '../../src/store/store.ts';
 import { decodeDatagram, encodeDatagram } from '../../src/trace/all-datagrams.ts';
@@ -166,16 +168,18 @@ suite('A proposed batch', () => {
     assert.ok(unbatchedCount > quickOrLong(5, 100));
   });
 
-  test('contains at most MAX_BATCH_LINKS requests, and leaves the rest for the next batch', () => {
+  test('is bounded by bytes alone, and answers more clients than the chain remembers', () => {
     const server = new TestServer();
-    for (let n = 0; n < MAX_BATCH_LINKS + 5; n += 1) server.request(n, 1, 'add n 1');
-    assert.equal(unbatchLink(server.deliverPromise()).length, MAX_BATCH_LINKS);
+    for (let n = 0; n < 500; n += 1) server.request(n, 1, 'add n 1');
+    const batch = unbatchLink(server.deliverPromise());
+    assert.ok(batch.length > 3 * MAX_REMEMBERED_CLIENTS);
+    assert.ok(encodedBytes(batch) > MAX_BATCH_BYTES - 100);
     server.deliverAccepted();
     assert.deepEqual(
       server.answers,
-      Array.from({ length: MAX_BATCH_LINKS }, (_, n) => `${n + 1}`),
+      batch.map((_, n) => `${n + 1}`),
     );
-    assert.equal(unbatchLink(server.deliverPromise()).length, 5);
+    assert.equal(unbatchLink(server.deliverPromise()).length, 500 - batch.length);
   });
 
   test('contains at most one request per client, and leaves the rest for the next batch', () => {
@@ -299,8 +303,9 @@ suite('A master whose batch has been chosen', () => {
 
   test('stops collecting when the batch is full', () => {
     const server = startMaster();
-    assert.equal(trickle(server, 0), MAX_BATCH_LINKS);
-    assert.equal(server.replica.waitingCount, MAX_BATCH_LINKS);
+    const proposed = trickle(server, 0);
+    assert.ok(encodedBytes(server.lastSent('accept').proposalValue) > MAX_BATCH_BYTES - 100);
+    assert.ok(server.replica.waitingCount < 1.5 * proposed);
   });
 
   test('stops collecting after 5 ms, although requests keep coming', () => {

@@ -25,8 +25,8 @@ suite('The client table', () => {
     assert.equal(table.statusOf(makeRequestId(1, 1, 2)), 'overtaken');
     assert.equal(table.statusOf(makeRequestId(1, 1, 4)), 'new');
     assert.equal(table.statusOf(makeRequestId(2)), 'new');
-    assert.equal(table.answerTo(makeRequestId(1)), 'five');
-    assert.equal(table.answerTo(makeRequestId(2)), undefined);
+    assert.equal(table.entryOf(makeRequestId(1))?.answer, 'five');
+    assert.equal(table.entryOf(makeRequestId(2))?.answer, undefined);
   });
 
   test('evicts the least recently active client, and does not treat its retry as new', () => {
@@ -58,7 +58,7 @@ suite('The client table', () => {
       for (let other = 1; other <= 6; other += 1) {
         const request = makeRequestId(other, 11);
         assert.equal(restored.statusOf(request), table.statusOf(request));
-        assert.equal(restored.answerTo(request), table.answerTo(request));
+        assert.equal(restored.entryOf(request)?.answer, table.entryOf(request)?.answer);
       }
     }
     assert.equal(digests.size, 6);
@@ -75,7 +75,10 @@ suite('The client table', () => {
     ]) {
       const restored = new ClientTable(3);
       restored.restore(stored);
-      assert.deepEqual([restored.commandHashOf(request), restored.digest], [hash, table.digest]);
+      assert.deepEqual(
+        [restored.entryOf(request)?.commandHash, restored.digest],
+        [hash, table.digest],
+      );
     }
   });
 

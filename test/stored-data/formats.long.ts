@@ -212,11 +212,12 @@ test('switching to a journal leaves a stub in place of the state file', (t) => {
 suite('Commands of the key-value store', () => {
   test('that 2.0 lacks are marked with the protocol version that has introduced them', () => {
     const first = ['set', 'delete', 'swap', 'add', 'all', 'lock', 'renew', 'unlock', 'expire'];
-    for (const [verb, { release = 1 }] of Object.entries(COMMANDS)) {
+    for (const [verb, row] of Object.entries(COMMANDS)) {
+      const { release = 1 } = row;
       const isMarked = first.includes(verb) ? release === 1 : release > 2;
       assert.ok(isMarked, `${verb}: protocol version ${release} has not introduced this command`);
       assert.ok(release <= PROTOCOL_VERSION, 'increase PROTOCOL_VERSION in src/datagrams.ts');
-      assert.equal(requiredRelease(`${verb} a`), release);
+      assert.equal(requiredRelease({ row, words: [verb] }), release);
     }
   });
 

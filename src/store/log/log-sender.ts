@@ -16,7 +16,7 @@ import { encodedBytes } from '../../fields.ts';
 import type { PeerMessage, SyncRequest } from '../../messages.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 import type { CatchUp } from '../../sync-strategy.ts';
-import type { SnapshotRequest } from '../messages/messages.ts';
+import { MIN_LINK_BYTES, type SnapshotRequest } from '../messages/messages.ts';
 import type { Log } from './log.ts';
 import { chunkAt, partAt, snapshotTextLength } from './snapshot.ts';
 
@@ -25,8 +25,6 @@ import { chunkAt, partAt, snapshotTextLength } from './snapshot.ts';
  * fits into the default UDP receive buffer.
  */
 const MAX_DATAGRAMS_IN_FLIGHT = 16;
-/** No encoded link is shorter: its id alone takes more. */
-const MIN_LINK_BYTES = 20;
 /** A download counts as active for this long after its last request. */
 const DOWNLOAD_IDLE_MS = 1_000;
 

@@ -130,7 +130,7 @@ export const COMMANDS: Readonly<Record<string, CommandSpec>> = {
     },
     execute: ([, ...partTexts], state, instanceNumber) => {
       for (const { line, isChange } of parseValidParts(partTexts))
-        if (isChange) applyCommand(line, state, instanceNumber);
+        if (isChange) applyCommand(parseChosenCommand(line), state, instanceNumber);
       return formatResult('done');
     },
   },
@@ -234,6 +234,9 @@ interface Command {
   readonly words: Words;
 }
 
+/** A command, or why a line is none. */
+export type ParsedCommand = Command | { readonly why: string };
+
 function findSpec(verb = ''): CommandSpec | undefined {
   return Object.hasOwn(COMMANDS, verb) ? COMMANDS[verb] : undefined;
 }
@@ -242,10 +245,7 @@ function findSpec(verb = ''): CommandSpec | undefined {
  * Parses a line into a command, or returns an error message in `why`. Set `isChosen` for a line
  * from the chain, which may also be an internal command.
  */
-export function parseStoreCommand(
-  line: string,
-  isChosen = false,
-): Command | { readonly why: string } {
+export function parseStoreCommand(line: string, isChosen = false): ParsedCommand {
   const chosenSpec = isChosen ? findSpec(line.slice(0, line.indexOf(' '))) : undefined;
   const syntaxes = chosenSpec?.isOfServers ? [chosenSpec.form] : CLIENT_SYNTAXES;
   const match = matchSyntax(line, syntaxes);
@@ -256,7 +256,7 @@ export function parseStoreCommand(
   return why === null ? { row: spec, words } : { why };
 }
 
-function parseChosenCommand(line: string): ReturnType<typeof parseStoreCommand> {
+export function parseChosenCommand(line: string): ParsedCommand {
   return parseStoreCommand(line, true);
 }
 
@@ -269,11 +269,14 @@ function validateArguments({ form }: CommandSpec, words: Words, line: string): s
   if (words[0] === 'all') {
     // Stored logs record this refusal as a command's result, so it cannot change.
     if (!line.startsWith('all ')) return INVALID_ALL_PREFIX_MESSAGE;
-    return validateTransaction(parseTransactionParts(words.slice(1)), validateCommand);
+    return validateTransaction(parseTransactionParts(words.slice(1)), (part) =>
+      validateCommand(part),
+    );
   }
   const suffix = CONDITION_SUFFIXES[words.length - countWords(form)];
   const names = splitSyntax(suffix === undefined ? form : `${form} ${suffix}`);
-  for (const [index, name] of names.entries()) {
+  for (let index = 1; index < names.length; index += 1) {
+    const name = names[index] ?? '';
     const check = PLACEHOLDER_VALIDATORS[name.endsWith('KEY') ? 'KEY' : name];
     const why = check?.(words[index] ?? '') ?? null;
     if (why !== null) return why;
@@ -282,20 +285,22 @@ function validateArguments({ form }: CommandSpec, words: Words, line: string): s
 }
 
 /** Validates a client's command. Returns an error message or null. */
-export function validateCommand(line: string): string | null {
-  const command = parseStoreCommand(line);
+export function validateCommand(line: string, parsed = parseStoreCommand(line)): string | null {
+  const command = 'row' in parsed && !parsed.row.isOfServers ? parsed : parseStoreCommand(line);
   return 'why' in command ? command.why : null;
 }
 
-/** Returns whether a line is a command that this release or an earlier one can have proposed. */
-export function isKnownCommand(line: string): boolean {
-  const command = parseChosenCommand(line);
+/** Returns whether this release or an earlier one can have proposed a command. */
+export function isKnownCommand(command: ParsedCommand): boolean {
   return !('why' in command) || command.why === INVALID_ALL_PREFIX_MESSAGE;
 }
 
 /** Applies a chosen command and returns its result. */
-export function applyCommand(line: string, state: KeyValueState, instanceNumber: number): string {
-  const command = parseChosenCommand(line);
+export function applyCommand(
+  command: ParsedCommand,
+  state: KeyValueState,
+  instanceNumber: number,
+): string {
   const why = checkPreconditions(command, state, instanceNumber);
   if (why !== null || 'why' in command) return why ?? '';
   const { row, words } = command;
@@ -304,7 +309,7 @@ export function applyCommand(line: string, state: KeyValueState, instanceNumber:
 
 /** Returns the failure result if the command is invalid or a precondition fails; otherwise null. */
 function checkPreconditions(
-  command: ReturnType<typeof parseStoreCommand>,
+  command: ParsedCommand,
   state: KeyValueState,
   instanceNumber: number,
 ): string | null {
@@ -342,8 +347,7 @@ export function isAllowedWhenFull(line: string, state: KeyValueState): boolean {
  * a transaction frees, because an earlier command may free the same memory first. So several
  * commands together add at most the sum of their estimates.
  */
-export function estimateGrowth(line: string, state: KeyValueState): number {
-  const command = parseChosenCommand(line);
+export function estimateGrowth(line: string, command: ParsedCommand, state: KeyValueState): number {
   if ('why' in command) return 0;
   const { row, words } = command;
   // A new value is counted exactly, so that the exported keys of a full store fit another one.
@@ -378,8 +382,8 @@ function fitsInPlaceOf(value: string, current: string | undefined): boolean {
 }
 
 /** Returns the first protocol version that supports a command. */
-export function requiredRelease(line: string): number {
-  return findSpec(splitWords(line)?.[0])?.release ?? 1;
+export function requiredRelease(command: ParsedCommand): number {
+  return ('row' in command ? command.row.release : undefined) ?? 1;
 }
 
 /** Parses the parts of a transaction, skipping invalid ones. */

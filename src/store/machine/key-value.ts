@@ -4,6 +4,8 @@ import {
   estimateGrowth,
   isAllowedWhenFull,
   isKnownCommand,
+  type ParsedCommand,
+  parseChosenCommand,
   requiredRelease,
   validateCommand,
 } from './commands.ts';
@@ -35,20 +37,24 @@ export const NO_KEY = formatResult('noKey');
  * The condition `if-token NAME TOKEN` requires that the lock NAME is held with that fencing token.
  * For several atomic changes, see `transactions.ts`.
  */
-export class KeyValue implements StateMachine {
+export class KeyValue implements StateMachine<ParsedCommand> {
   readonly #digest = new IncrementalDigest();
   readonly #state = { keys: new Keys(this.#digest), locks: new Locks(this.#digest) };
 
-  validateCommand(line: string): string | null {
-    return validateCommand(line);
+  parse(line: string): ParsedCommand {
+    return parseChosenCommand(line);
   }
 
-  knows(line: string): boolean {
-    return isKnownCommand(line);
+  validateCommand(line: string, parsed = this.parse(line)): string | null {
+    return validateCommand(line, parsed);
   }
 
-  releaseOf(line: string): number {
-    return requiredRelease(line);
+  knows(line: string, parsed = this.parse(line)): boolean {
+    return isKnownCommand(parsed);
+  }
+
+  releaseOf(line: string, parsed = this.parse(line)): number {
+    return requiredRelease(parsed);
   }
 
   validateQuery(line: string): string | null {
@@ -59,9 +65,9 @@ export class KeyValue implements StateMachine {
     return kind === 'command' ? explainCommand(line, why) : explainQuery(line, why);
   }
 
-  apply(line: string, instanceNumber: number): string {
+  apply(line: string, instanceNumber: number, parsed = this.parse(line)): string {
     this.#state.keys.changes = [];
-    return applyCommand(line, this.#state, instanceNumber);
+    return applyCommand(parsed, this.#state, instanceNumber);
   }
 
   get changes(): readonly Change[] {
@@ -96,8 +102,8 @@ export class KeyValue implements StateMachine {
     return isAllowedWhenFull(line, this.#state);
   }
 
-  estimateGrowth(line: string): number {
-    return estimateGrowth(line, this.#state);
+  estimateGrowth(line: string, parsed = this.parse(line)): number {
+    return estimateGrowth(line, parsed, this.#state);
   }
 
   /** A command adds the most to an empty store. */
@@ -129,7 +135,7 @@ function* concatPieces(entries: Iterable<unknown>, locks: Iterable<unknown>): Ge
  * the command's answer, and `instanceNumber` is the instance in which the command was chosen.
  */
 export function versionAfter(answer: string, instanceNumber: number): string | null {
+  if (answer === DONE) return `${instanceNumber}`;
   const { code, data } = parseResult(answer) ?? {};
-  if (code === 'done') return `${instanceNumber}`;
   return code === 'doneAs' ? (data?.version ?? null) : null;
 }

@@ -31,6 +31,8 @@ export const TRUNCATION_MARKER = '…';
 export interface KeyEntry {
   readonly value: string;
   readonly version: string;
+  /** What the entry adds to the digest. */
+  readonly hash: number;
 }
 
 export class Keys {
@@ -70,7 +72,7 @@ export class Keys {
     const value = detachString(parsedValue);
     const version = this.#nextVersion(key, instanceNumber);
     const didExist = this.#removeFromTotals(key);
-    this.#put(key, { value, version });
+    this.#put(key, value, version);
     this.changes.push({ key, value, version, isNew: !didExist });
     return version.includes('.') ? formatResult('doneAs', { version }) : formatResult('done');
   }
@@ -98,7 +100,7 @@ export class Keys {
       throw new Error('invalid store entry: expected [key, value, version] or a lock');
     const [key, value, version] = piece;
     if (this.get(key) !== undefined) throw new Error('duplicate key in the snapshot');
-    this.#put(key, { value, version });
+    this.#put(key, value, version);
   }
 
   /**
@@ -158,10 +160,10 @@ export class Keys {
     return count === 1 ? `${instanceNumber}` : `${instanceNumber}.${count}`;
   }
 
-  #put(key: string, entry: KeyEntry): void {
-    this.#entries = withKey(this.#entries, key, entry);
-    this.#digest.add(key, formatForDigest(entry));
-    this.#bytes += entryBytes(key, entry.value);
+  #put(key: string, value: string, version: string): void {
+    const hash = this.#digest.add(key, `${version} ${value}`);
+    this.#entries = withKey(this.#entries, key, { value, version, hash });
+    this.#bytes += entryBytes(key, value);
   }
 
   /**
@@ -171,7 +173,7 @@ export class Keys {
   #removeFromTotals(key: string): boolean {
     const entry = this.get(key);
     if (entry === undefined) return false;
-    this.#digest.remove(key, formatForDigest(entry));
+    this.#digest.subtract(entry.hash);
     this.#bytes -= entryBytes(key, entry.value);
     return true;
   }
@@ -184,10 +186,6 @@ function* toSnapshotEntries(entries: Tree<KeyEntry>): Generator<[string, string,
 /** Returns the `set` command that recreates a snapshot piece; null if the piece is not a key. */
 export function toSetCommand(piece: unknown): string | null {
   return isSnapshotEntry(piece) ? `set ${quoteWord(piece[0])} ${quoteWord(piece[1])}` : null;
-}
-
-function formatForDigest({ value, version }: KeyEntry): string {
-  return `${version} ${value}`;
 }
 
 const VERSION_PATTERN = new RegExp(`^${KEY_VERSION_PATTERN}$`);

@@ -71,10 +71,12 @@ const BACKSLASH = 0x5c;
  * Estimates the bytes of a key-value entry. Each text counts as the larger of its size in the heap
  * and its size in a snapshot.
  */
-export function entryBytes(...texts: readonly string[]): number {
-  return texts.reduce((sum, text) => {
-    return sum + Math.max(heapBytes(text), snapshotBytes(text));
-  }, ENTRY_BYTES);
+export function entryBytes(key: string, value = ''): number {
+  return ENTRY_BYTES + textBytes(key) + textBytes(value);
+}
+
+function textBytes(text: string): number {
+  return NEEDS_ESCAPE.test(text) ? Math.max(heapBytes(text), snapshotBytes(text)) : text.length;
 }
 
 /** Estimates the bytes of a link in the heap. */
@@ -100,7 +102,6 @@ export function heapBytes(text: string): number {
 
 function snapshotBytes(text: string): number {
   let bytes = text.length;
-  if (!NEEDS_ESCAPE.test(text)) return bytes;
   for (let index = 0; index < text.length; index += 1) {
     const code = text.charCodeAt(index);
     if (code < FIRST_PRINTABLE || code > LAST_PRINTABLE) bytes += ESCAPED_BYTES - 1;

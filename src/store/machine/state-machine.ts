@@ -64,12 +64,17 @@ declare module '../../environment.ts' {
  * order give the same state and the same answers on every server. So it must not use a clock,
  * random numbers, or anything else that depends on the computer.
  */
-export interface StateMachine {
+export interface StateMachine<Parsed = unknown> {
+  /**
+   * Parses a command, valid or not. The store then passes the result to each method that has the
+   * parameter `parsed`, so that none has to parse the line again.
+   */
+  parse?(line: string): Parsed;
   /**
    * Validates a command. Returns why the line is not a valid command, or null if it is one. Must
    * not depend on the state.
    */
-  validateCommand(line: string): string | null;
+  validateCommand(line: string, parsed?: Parsed): string | null;
   /** Validates a query. Returns why the line is not a valid query, or null if it is one. */
   validateQuery(line: string): string | null;
   /**
@@ -83,14 +88,14 @@ export interface StateMachine {
    * `MAX_ANSWER_LENGTH` characters. Never throws: for an invalid line it changes nothing and
    * returns the error message.
    */
-  apply(line: string, instanceNumber: number): string;
+  apply(line: string, instanceNumber: number, parsed?: Parsed): string;
   /**
    * Returns whether `apply` knows a chosen command. Needed only if servers propose commands that
    * `validateCommand` refuses from a client.
    */
-  knows?(line: string): boolean;
+  knows?(line: string, parsed?: Parsed): boolean;
   /** Returns the first protocol version that supports a command. The default is 1. */
-  releaseOf?(line: string): number;
+  releaseOf?(line: string, parsed?: Parsed): number;
   /** The changes made by the latest command. Missing if clients cannot watch for changes. */
   readonly changes?: readonly Change[];
   /** The locks that are held, by their names. Missing if locks are not supported. */
@@ -118,7 +123,7 @@ export interface StateMachine {
    * Returns an upper bound on how much a command would increase `bytes` in the current state. The
    * store reserves that many bytes while the command waits to be chosen.
    */
-  estimateGrowth?(line: string): number;
+  estimateGrowth?(line: string, parsed?: Parsed): number;
   /** Returns whether there is any state in which a command would increase `bytes`. */
   canGrow?(line: string): boolean;
   /** The size of the state, in a few words: "3 keys". */
@@ -133,12 +138,8 @@ export interface StateMachine {
 /** Matches a bare word or a JSON string, followed by whitespace or the end of the line. */
 const WORD = /\s*("(?:[^"\\]|\\.)*"|[^\s"]+)(?=\s|$)/y;
 
-/** The line that was split last. A server examines a new command several times in a row. */
-let latestSplit: { readonly line: string; readonly words: readonly string[] } | null = null;
-
 /** Splits a line into unquoted words. Returns null for bad quoting or an unpaired surrogate. */
 export function splitWords(line: string): readonly string[] | null {
-  if (latestSplit?.line === line) return [...latestSplit.words];
   const words: string[] = [];
   const end = line.trimEnd().length;
   for (WORD.lastIndex = 0; WORD.lastIndex < end; ) {
@@ -148,8 +149,7 @@ export function splitWords(line: string): readonly string[] | null {
     if (text === null || /\p{Surrogate}/u.test(text)) return null;
     words.push(text);
   }
-  latestSplit = { line, words };
-  return [...words]; // a copy, because a caller in JavaScript may change it
+  return words;
 }
 
 function unquote(word: string): string | null {
@@ -187,7 +187,7 @@ const grammars = new Map<Syntax, Grammar>();
 function grammarOf(syntax: Syntax): Grammar {
   const cached = grammars.get(syntax);
   if (cached !== undefined) return cached;
-  const parts = syntax.split(' ');
+  const parts = Object.freeze(syntax.split(' '));
   const literals = parts.map((part) => (/[A-Z]/.test(part) ? null : part));
   const minWords = parts.filter((part) => !part.endsWith('?')).length;
   const maxWords = syntax.endsWith('…') ? Number.POSITIVE_INFINITY : parts.length;
@@ -198,7 +198,7 @@ function grammarOf(syntax: Syntax): Grammar {
 
 /** Splits a syntax into its words. */
 export function splitSyntax(syntax: Syntax): readonly string[] {
-  return [...grammarOf(syntax).parts];
+  return grammarOf(syntax).parts;
 }
 
 /**
@@ -260,16 +260,23 @@ export function parseSafeInteger(word: string): number | null {
 export class IncrementalDigest {
   #sum = 0;
 
-  add(key: string, value: string): void {
-    this.#sum = (this.#sum + hashPair(key, value)) >>> 0;
+  /** Adds a pair. Returns its hash, with which `subtract` removes it without hashing it again. */
+  add(key: string, value: string): number {
+    const hash = hashPair(key, value);
+    this.#sum = (this.#sum + hash) | 0;
+    return hash;
   }
 
   remove(key: string, value: string): void {
-    this.#sum = (this.#sum - hashPair(key, value)) >>> 0;
+    this.subtract(hashPair(key, value));
+  }
+
+  subtract(hash: number): void {
+    this.#sum = (this.#sum - hash) | 0;
   }
 
   toString(): string {
-    return this.#sum.toString(16).padStart(8, '0');
+    return (this.#sum >>> 0).toString(16).padStart(8, '0');
   }
 }
 
@@ -286,7 +293,7 @@ function hashPair(key: string, value: string): number {
   hash = mixCharacters(Math.imul(hash ^ key.length, FNV_PRIME), value);
   hash = Math.imul(hash ^ (hash >>> 16), MURMUR_MULTIPLIER_1);
   hash = Math.imul(hash ^ (hash >>> 13), MURMUR_MULTIPLIER_2);
-  return (hash ^ (hash >>> 16)) >>> 0;
+  return hash ^ (hash >>> 16);
 }
 
 function mixCharacters(hash: number, text: string): number {

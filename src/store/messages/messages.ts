@@ -3,7 +3,7 @@
  * messages and fields are part of the wire format, so they cannot change.
  */
 
-import { askerOf, type Link, MAX_REMEMBERED_CLIENTS } from '../../chain.ts';
+import { askerOf, type Link } from '../../chain.ts';
 import {
   CHAIN_SCHEMA,
   encodedBytes,
@@ -53,8 +53,10 @@ import type { MembersLink, Role, Roster } from './members-link.ts';
 const MAX_VERSION_BYTES = 64;
 /** The maximum size of a batch: the same as that of a single value. */
 export const MAX_BATCH_BYTES = MAX_VALUE_BYTES;
-/** The maximum number of links in a batch. See rule 3 in `batches.ts`. */
-export const MAX_BATCH_LINKS = MAX_REMEMBERED_CLIENTS;
+/** No link has fewer bytes as JSON. */
+export const MIN_LINK_BYTES = '{"read":null,"id":"A-00000000-1"}'.length;
+/** More links than this never fit into `MAX_BATCH_BYTES`. */
+export const MAX_BATCH_LINKS = Math.floor(MAX_BATCH_BYTES / MIN_LINK_BYTES);
 /**
  * The maximum bytes of a snapshot part, or of the links in one datagram. It is small enough for
  * systems that limit the datagram size. A single link may be larger.
