@@ -10,17 +10,15 @@ export function findKeptLinks(state: ServerState, lastState: ServerState | null)
   return [...findInLog(state, lastState), ...findInInstances(state, lastState)];
 }
 
-/**
- * Returns the links that the log has gained since the last save, one for each instance. Adds
- * all links of a new block, which the journal writes again.
- */
+/** Returns the links that the log has gained since the last save. Saved links are frozen. */
 function findInLog(state: ServerState, lastState: ServerState | null): Link[] {
   if (!isLog(state.kept)) return [];
   const { blocks, links } = state.kept;
-  const lastBlock = isLog(lastState?.kept) ? lastState.kept.blocks.at(-1) : undefined;
+  const last = isLog(lastState?.kept) ? lastState.kept : { blocks: [], links: [] };
+  const lastBlock = last.blocks.at(-1);
   const newBlocks = blocks.slice(lastBlock === undefined ? 0 : blocks.lastIndexOf(lastBlock) + 1);
-  const newCount = state.instanceNumber - (lastState?.instanceNumber ?? 1);
-  return [...newBlocks.flat(), ...links.slice(Math.max(0, links.length - newCount))];
+  const saved = new Set<Link>(last.links);
+  return links.concat(...newBlocks).filter((link) => !saved.has(link));
 }
 
 /** Returns the links of changed instances. A page or an instance that changes is a new object. */

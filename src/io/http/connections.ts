@@ -67,8 +67,6 @@ export class Connections {
   readonly #handlers: Handlers;
   readonly #connectionStates = new WeakMap<Socket, Connection>();
   #ignoredRequests = 0;
-  /** The connections whose first task starts at the end of this turn, in arrival order. */
-  readonly #due: Connection[] = [];
 
   constructor(server: NodeServer, limits: HttpLimits, handlers: Handlers) {
     this.#limits = limits;
@@ -123,7 +121,7 @@ export class Connections {
       if (wantsContinue) response.writeContinue();
     });
     connection.body = body;
-    this.#addTask(connection, (done) => {
+    addTask(connection, (done) => {
       if (connection.isClosed || request.socket.destroyed) return done();
       response.on('close', done); // the response has been sent, or the client has disconnected
       this.#handlers.onRequest({ request, response, body, isQueueFull });
@@ -164,37 +162,30 @@ export class Connections {
   }
 
   #closeWithError(httpError: HttpError, socket: Socket, connection: Connection): void {
-    this.#addTask(connection, (done) => {
+    addTask(connection, (done) => {
       if (!connection.isClosed && socket.writable) socket.write(httpError.rawResponse);
       connection.isClosed = true;
       socket.destroySoon();
       done();
     });
   }
+}
 
-  #addTask(connection: Connection, task: Task): void {
-    connection.tasks.push(task);
-    if (connection.tasks.length === 1) this.#startSoon(connection);
-  }
+function addTask({ tasks }: Connection, task: Task): void {
+  tasks.push(task);
+  if (tasks.length === 1) setImmediate(runTasks, tasks);
+}
 
-  /**
-   * Starts a connection's first task after Node has read all connections. The tasks of one turn
-   * start together, so that their writes can travel as one group.
-   */
-  #startSoon(connection: Connection): void {
-    if (this.#due.length === 0) setImmediate(() => this.#startDueTasks());
-    this.#due.push(connection);
-  }
-
-  #startDueTasks(): void {
-    for (const connection of this.#due.splice(0)) {
-      const { tasks } = connection;
-      tasks[0]?.(() => {
-        tasks.shift();
-        if (tasks.length > 0) this.#startSoon(connection);
-      });
-    }
-  }
+/**
+ * Runs a connection's tasks, one at a time. Each starts after Node has read all connections:
+ * parsing their requests in a row and then handling them in a row is faster than alternating. They
+ * are still handled one by one, in arrival order.
+ */
+function runTasks(tasks: Task[]): void {
+  tasks[0]?.(() => {
+    tasks.shift();
+    if (tasks.length > 0) setImmediate(runTasks, tasks);
+  });
 }
 
 /** Returns the status and message for a request that Node cannot parse. */

@@ -5,8 +5,7 @@
  * thousand links would take longer than the save itself. So the links are kept in blocks: a full
  * block never changes, and only the last, partial block is copied.
  *
- * When a block becomes full, the journal writes its links a second time. So a block is also limited
- * in bytes: a large link, such as a batch, fills its block before the next save.
+ * Compaction drops whole blocks, so a block is also limited in bytes.
  */
 import type { Link } from '../../chain.ts';
 import { encodedBytes } from '../../fields.ts';

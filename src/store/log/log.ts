@@ -56,12 +56,12 @@ import {
 export const KEEP_LINKS = 10_000;
 
 /**
- * The number of blocks into which `KEEP_LINKS` links are divided (see `link-list.ts`). Blocks
- * should be short: when one becomes full, the journal writes all its links again.
+ * The number of blocks into which `KEEP_LINKS` links are divided (see `link-list.ts`). A save copies
+ * the last block, and compares the list of blocks, so both should be short.
  */
 const BLOCK_COUNT = 400;
-/** A block is also full when it has this share of `keepBytes`: by default, two dozen writes. */
-const BLOCK_SHARE_OF_BYTES = 1 / 1_000;
+/** A block is also full when it has this share of `keepBytes`: by default, a full batch or two. */
+const BLOCK_SHARE_OF_BYTES = 1 / 100;
 
 /** Compaction starts when the log is this many times as large as what compaction keeps. */
 const COMPACTION_FACTOR = 2;

@@ -7,6 +7,7 @@ import { suite, test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import { EMPTY_CHAIN } from '../../../src/chain.ts';
 import { UNTOUCHED } from '../../../src/composable-paxos.ts';
+import { readOutline } from '../../../src/io/disk/journal-outline.ts';
 import type { ServerState } from '../../../src/state.ts';
 import {
   JOURNAL_LIMIT_BYTES,
@@ -576,3 +577,37 @@ suite('A large snapshot in a journal', () => {
     assert.deepEqual(loadJournal(file.bytes).state, jsonRoundTrip(state));
   });
 });
+
+for (const [kind, isBatch] of [
+  ['link', false],
+  ['batch', true],
+] as const) {
+  test(`a long ${kind} is written once on its way from the vote into a block of the log`, () => {
+    const list = new LinkList(3);
+    const journal = new Journal();
+    let state: ServerState = { ...STATE, kept: list.savedForm };
+    const writes = [journal.save(state)];
+    const values = [...'abcdefg'].map((letter) => letter.repeat(300));
+    for (const [index, update] of values.entries()) {
+      const id = `A-00000000-${index + 1}`;
+      const link = isBatch
+        ? {
+            batch: [
+              { read: null, id },
+              { update, id },
+            ],
+            id,
+          }
+        : { update, id };
+      if (state.acceptedValue !== null) list.push(state.acceptedValue);
+      const currentValue = values[index - 1] ?? null;
+      state = { ...state, acceptedValue: link, currentValue, kept: list.savedForm };
+      writes.push(journal.save(state));
+    }
+    const bytes = Buffer.concat([concatWrites(writes), filler(10)]);
+    for (const value of values) assert.equal(`${bytes}`.split(value).length - 1, 1);
+    assert.deepEqual(new Journal().load(bytes).state, state);
+    const { blocks, links } = list.savedForm; // an outline skips the blocks that are added later
+    assert.deepEqual(readOutline(bytes), { ...state, kept: { links, blocks: blocks.slice(0, 1) } });
+  });
+}
