@@ -156,10 +156,7 @@ class EmbeddedNode {
   readonly #outcomes = new RecentOutcomes(
     (request) => this.#sentRequests.has(request) || this.#sentRequests.has(groupIdOf(request)),
   );
-  readonly #groups = new WriteGroups(
-    (write, limits) => this.#sendWrite(write, limits),
-    setImmediate,
-  );
+  readonly #groups = new WriteGroups((write, limits) => this.#sendWrite(write, limits));
   readonly #openCalls = new Set<Promise<PoolResult>>();
   #replica!: EmbeddedReplica; // from `start` on
   #clusterCheck!: ClusterCheck; // from `start` on

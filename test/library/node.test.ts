@@ -56,7 +56,7 @@ test('a retry after a time-out or an abort takes effect once, at any node', asyn
   const controller = new AbortController();
   await statusOf(a, ({ hasQuorum }) => hasQuorum);
   const call = a.propose('y', { ...PATIENT, signal: controller.signal });
-  process.nextTick(() => controller.abort('enough')); // after the send, and before any answer
+  setImmediate(() => controller.abort('enough')); // after the send, and before any answer
   const aborted = await assertFails(call, 'OUTCOME_UNKNOWN', /aborted/);
   assert.equal(aborted.cause, 'enough');
   let hasYielded = false;

@@ -12,6 +12,7 @@ import {
 import { encodedBytes } from '../../src/fields.ts';
 import { isShortEnough } from '../../src/io/udp/udp-messenger.ts';
 import { ClientAnswers } from '../../src/layers/clients/answers.ts';
+import type { RefusedReply } from '../../src/layers/clients/messages.ts';
 import { REQUEST_EXPIRY_MS } from '../../src/layers/clients/requests.ts';
 import { Rejoin } from '../../src/layers/lost-disk/rejoin-strategy.ts';
 import type { PeerMessage, Reply } from '../../src/messages.ts';
@@ -23,10 +24,15 @@ import { Random } from '../../src/simulator/world/random.ts';
 import { PlainReplica, type SmallStoreReplica } from '../../src/simulator/world/replicas.ts';
 import { Batches } from '../../src/store/batches.ts';
 import { mayRenewLock } from '../../src/store/create-only.ts';
+import { KeyValue } from '../../src/store/machine/key-value.ts';
 import { MAX_LOCKS } from '../../src/store/machine/locks.ts';
 import { withKey } from '../../src/store/machine/sorted-map.ts';
 import { applyLink, isBatch, unbatchLink } from '../../src/store/messages/links.ts';
-import { MAX_BATCH_BYTES, MAX_PART_BYTES } from '../../src/store/messages/messages.ts';
+import {
+  type AnsweredReply,
+  MAX_BATCH_BYTES,
+  MAX_PART_BYTES,
+} from '../../src/store/messages/messages.ts';
 import { LogReplica, MasterStoreReplica, StoreReplica } from '../../src/store/replicas.ts';
 import { Store } from '../../src/store/store.ts';
 import { decodeDatagram, encodeDatagram } from '../../src/trace/all-datagrams.ts';
@@ -270,6 +276,59 @@ test('a master waits one tick after a value is chosen, to batch newly arrived re
   server.submit('add n 4').deliverAccepted();
   server.replica.stop();
   assert.equal(server.timers.size, 0);
+});
+
+suite('A group', () => {
+  const GROUP = 0x1000;
+  const choose = (server: TestServer) => server.deliverPromise() && server.deliverAccepted();
+
+  test('skips a write whose retry came first, and answers with the result of that retry', () => {
+    const server = new TestServer();
+    server.request(GROUP + 2, 1, 'add n 10');
+    choose(server);
+    server.request(GROUP, 1, 'a group of 2\nadd n 1\nadd n 10');
+    choose(server);
+    assert.deepEqual((server.replies.at(-1) as AnsweredReply).writes, [
+      { instanceNumber: 2, answer: '11' },
+      { instanceNumber: 1, answer: '10' },
+    ]);
+  });
+
+  test('with an invalid command is refused, but not for good', () => {
+    const server = new TestServer();
+    server.request(GROUP, 1, 'a group of 2\nadd n 1\nadd n');
+    const { isFinal, isProvisional } = server.replies.at(-1) as RefusedReply;
+    assert.deepEqual([isFinal, isProvisional, server.replica.waitingCount], [true, true, 0]);
+  });
+
+  test('that acquires a lock keeps a create-only request of its owner out of the batch', () => {
+    const request = `${clientId(GROUP)}-1-1`;
+    const group = { request, update: 'a group of 2\nadd n 1\nlock job me 500', id: 'C-00000000-1' };
+    const link = { update: 'lock job me 500', id: 'C-00000000-2' };
+    assert.equal(mayRenewLock(link, [group, link], null), true);
+  });
+
+  test('has each command parsed once, from its admission to its answer', () => {
+    const lines: string[] = [];
+    class CountingMachine extends KeyValue {
+      override parse(line: string) {
+        lines.push(line);
+        return super.parse(line);
+      }
+    }
+    const server = new TestServer(
+      class extends StoreReplica {
+        protected override createMachine() {
+          return new CountingMachine();
+        }
+      },
+    );
+    server.request(GROUP, 1, 'a group of 2\nset a 1\nset b 2');
+    server.request(1, 1, 'set c 3');
+    choose(server);
+    assert.deepEqual(server.answers, ['a group of 2', 'ok']);
+    assert.deepEqual(lines, ['set a 1', 'set b 2', 'set c 3']);
+  });
 });
 
 suite('A master whose batch has been chosen', () => {

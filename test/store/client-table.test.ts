@@ -25,7 +25,8 @@ suite('The client table', () => {
     assert.equal(table.statusOf(makeRequestId(1, 1, 2)), 'overtaken');
     assert.equal(table.statusOf(makeRequestId(1, 1, 4)), 'new');
     assert.equal(table.statusOf(makeRequestId(2)), 'new');
-    assert.equal(table.entryOf(makeRequestId(1))?.answer, 'five');
+    assert.equal(table.entryOf(makeRequestId(1, 1, 3))?.answer, 'five');
+    assert.equal(table.entryOf(makeRequestId(1, 1, 2)), null);
     assert.equal(table.entryOf(makeRequestId(2))?.answer, undefined);
   });
 

@@ -18,22 +18,17 @@ interface Group<Result> {
 
 export class WriteGroups<Result extends PoolResult = PoolResult> {
   readonly #send: (request: WriteRequest, limits: Limits) => Promise<Result>;
-  readonly #afterTurn: (flush: () => void) => void;
   /** The groups of this turn, oldest first. */
-  #groups: Group<Result>[] = [];
+  readonly #groups: Group<Result>[] = [];
 
-  /** `send` sends one request. `afterTurn` must call `flush` when the turn's writes have come. */
-  constructor(
-    send: (request: WriteRequest, limits: Limits) => Promise<Result>,
-    afterTurn: (flush: () => void) => void,
-  ) {
+  /** `send` sends one request. */
+  constructor(send: (request: WriteRequest, limits: Limits) => Promise<Result>) {
     this.#send = send;
-    this.#afterTurn = afterTurn;
   }
 
   /** Sends a write after all earlier ones, and resolves with its own outcome and request id. */
   add(request: WriteRequest, limits: Limits): Promise<Result> {
-    if (this.#groups.length === 0) this.#afterTurn(this.#flush);
+    if (this.#groups.length === 0) setImmediate(() => this.#flush());
     const bytes = mustTravelAlone(request) ? Number.POSITIVE_INFINITY : encodedBytes(request.value);
     let group = this.#groups.at(-1);
     if (group === undefined || !mayJoin(group, bytes, limits)) {
@@ -45,13 +40,13 @@ export class WriteGroups<Result extends PoolResult = PoolResult> {
     return new Promise((resolve) => writes.push({ request, resolve }));
   }
 
-  readonly #flush = (): void => {
+  #flush(): void {
     for (const group of this.#groups.splice(0)) {
       const [only] = group.writes;
       if (group.writes.length > 1) void this.#sendGroup(group);
       else only?.resolve(this.#send(only.request, group.limits));
     }
-  };
+  }
 
   async #sendGroup({ writes, limits }: Group<Result>): Promise<void> {
     const deadlineMs = performance.now() + limits.timeoutMs;

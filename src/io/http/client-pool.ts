@@ -8,14 +8,7 @@ import { WriteGroups } from '../client/write-groups.ts';
 const PING_INTERVAL_MS = 200;
 
 export class ClientPool extends SessionPool {
-  /**
-   * `Connections` starts the handlers of one turn together. They have all made their writes by the
-   * next tick, before a datagram can be read that would overtake those.
-   */
-  readonly groups = new WriteGroups(
-    (write, limits) => this.sendRequest(write, limits),
-    process.nextTick,
-  );
+  readonly groups = new WriteGroups((write, limits) => this.sendRequest(write, limits));
   /** The server in this process. Its `pollPeers` sends each peer a message between servers. */
   ownServer: { readonly uid: Uid; pollPeers(): void; waitsFor(): readonly Uid[] } | null = null;
 

@@ -267,9 +267,9 @@ export class HttpServer {
     metricLabels.route = route.path;
     checkRequest(request, target, route);
     if (route.takesBody !== true && body.isUnread) await body.expectEmpty();
-    const answer = () => route.answer(this.#createContext(request, target, body));
     const reading = route.method === 'GET' ? null : this.#unreadDatagrams.read();
-    return reading === null ? answer() : reading.then(answer);
+    if (reading !== null) await reading;
+    return route.answer(this.#createContext(request, target, body));
   }
 
   #createContext(

@@ -66,11 +66,6 @@ declare module '../../environment.ts' {
  */
 export interface StateMachine<Parsed = unknown> {
   /**
-   * Parses a command, valid or not. The store then passes the result to each method that has the
-   * parameter `parsed`, so that none has to parse the line again.
-   */
-  parse?(line: string): Parsed;
-  /**
    * Validates a command. Returns why the line is not a valid command, or null if it is one. Must
    * not depend on the state.
    */
@@ -89,6 +84,11 @@ export interface StateMachine<Parsed = unknown> {
    * returns the error message.
    */
   apply(line: string, instanceNumber: number, parsed?: Parsed): string;
+  /**
+   * Parses a command, valid or not. The store then passes the result to each method that has the
+   * parameter `parsed`, so that none has to parse the line again.
+   */
+  parse?(line: string): Parsed;
   /**
    * Returns whether `apply` knows a chosen command. Needed only if servers propose commands that
    * `validateCommand` refuses from a client.

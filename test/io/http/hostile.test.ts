@@ -1,11 +1,13 @@
 /**
  * Tests how the HTTP server handles malformed, slow, oversized, ambiguous and pipelined requests.
  */
+
 import assert from 'node:assert/strict';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { suite, test } from 'node:test';
+import { writesOf } from '../../../src/store/groups.ts';
 import { longTest } from '../../support/extent.ts';
 import { type HttpFixture, startHttpFixture } from '../../support/http-server.ts';
 import { IS_WINDOWS } from '../../support/platform.ts';
@@ -320,10 +322,9 @@ test('requests of several connections are handled in order, after all are read',
   connections[0].socket.write(put('a', '1', 'connection: close\r\n'));
   connections[1].socket.write(`DELETE /kv/b HTTP/1.1\r\n${HOST}connection: close\r\n\r\n`);
   await Promise.all(connections.map(({ closed }) => closed));
-  const queuedKeys = server.events.flatMap((event) =>
-    event.event === 'update' && event.what === 'queued' ? [event.value.split(' ')[1]] : [],
-  );
-  assert.deepEqual(queuedKeys, parsedKeys);
+  const links = server.replica.linksFrom(1, 2) ?? [];
+  const appliedKeys = links.flatMap(writesOf).map(({ update }) => update.split(' ')[1]);
+  assert.deepEqual(appliedKeys, parsedKeys);
   assert.equal(handledWhileReading, handledBefore);
 });
 
