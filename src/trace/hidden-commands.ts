@@ -3,11 +3,13 @@
  * Verbs, keys, locks and versions stay: `set password (7 bytes) if 12`.
  */
 
+import { formatGroup } from '../store/groups.ts';
 import { parseStoreCommand, validateCommand } from '../store/machine/commands.ts';
 import { validateQuery } from '../store/machine/queries.ts';
 import { parseResult } from '../store/machine/results.ts';
 import { quoteWord, splitSyntax } from '../store/machine/state-machine.ts';
 import { isRecord } from '../validation/shapes.ts';
+import { parseGroupText } from './groups.ts';
 import { formatLength, type Hiders, hideValues, VALUE_HIDERS } from './hidden-values.ts';
 
 /** The placeholders in a command's syntax that stand for no value. All others are hidden. */
@@ -17,9 +19,9 @@ const INVALID_LINE = 'invalid input';
 
 const HIDERS: Hiders = new Map([
   ...VALUE_HIDERS,
-  ['update', hideInCommand],
-  ['value', hideInCommand],
-  ['currentValue', hideInCommand],
+  ['update', hideInValue],
+  ['value', hideInValue],
+  ['currentValue', hideInValue],
   ['query', (query) => (validateQuery(query) === null ? query : formatLength(query))],
   ['found', formatLength],
   ['answer', hideInAnswer],
@@ -39,9 +41,18 @@ function withoutQuotedLine<T>(data: T): T {
 }
 
 function refusesInvalidLine(data: Readonly<Record<string, unknown>>): boolean {
-  const { type, what, value, isFinal, isProvisional } = data;
-  if (what === 'refused') return typeof value === 'string' && validateCommand(value) !== null;
+  const { type, what, value, why, isFinal, isProvisional } = data;
+  if (what === 'refused' && typeof value === 'string') {
+    const error = validateCommand(value);
+    // The text of a group is an invalid line only where a store does not take it as a group.
+    return parseGroupText(value) === null ? error !== null : why === error;
+  }
   return type === 'refused' && isFinal === true && !isProvisional;
+}
+
+function hideInValue(value: string): string {
+  const group = parseGroupText(value);
+  return group === null ? hideInCommand(value) : formatGroup(group.map(hideInCommand));
 }
 
 function hideInCommand(line: string): string {

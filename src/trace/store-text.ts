@@ -8,6 +8,7 @@
 import type { Link } from '../chain.ts';
 import type { Uid } from '../composable-paxos.ts';
 import type { Message, PeerMessage, Reply } from '../messages.ts';
+import { formatGroupHeader } from '../store/groups.ts';
 import { formatResult } from '../store/machine/results.ts';
 import {
   type MembersEvent,
@@ -17,6 +18,7 @@ import {
 import { type BatchLink, isBatch } from '../store/messages/links.ts';
 import { isMembersLink, type MembersLink } from '../store/messages/members-link.ts';
 import type { ChangeMessage, LinksMessage, SnapshotChunk } from '../store/messages/messages.ts';
+import { parseGroupText, splitAnswer } from './groups.ts';
 import {
   type LineText,
   type LineTone,
@@ -121,8 +123,12 @@ export function describeSentStoreMessage(message: PeerMessage): LineText | null 
 /** Describes a reply to a client; null if this file does not describe it. */
 export function describeStoreReply(message: Reply): LineText | null {
   switch (message.type) {
-    case 'answered':
-      return describeAnswers([message.answer]);
+    case 'answered': {
+      const answers = splitAnswer(message).map(({ answer }) => answer);
+      return answers.length > 0
+        ? describeAnswers(answers)
+        : { before: 'I have forgotten the answers' };
+    }
     case 'found': {
       const after = message.isCurrent ? '' : STALE_SUFFIX;
       return message.found === null
@@ -149,7 +155,7 @@ export function describeStoreEvent(event: StoreEvent | MembersEvent): StyledText
   return event.event === 'snapshot' ? describeSnapshotEvent(event) : describeMembersEvent(event);
 }
 
-/** Formats the answer to a command, or all answers to a batch. */
+/** Formats the answer to a command, or all answers to a batch or a group. */
 function describeAnswers(answers: readonly string[]): LineText {
   const [first = '', ...others] = answers;
   if (others.length === 0) return answerText('the answer is ', first);
@@ -238,6 +244,14 @@ function formatBatch({ batch }: BatchLink, format: (link: Link) => string): stri
   return `a batch of ${batch.length}${example === '' ? '' : `: ${example}`}`;
 }
 
+/** Formats a group of writes like a batch; null for other values. */
+function formatGroupValue(value: string, quote: (text: string) => string): string | null {
+  const commands = parseGroupText(value);
+  if (commands === null) return null;
+  const example = quote(commands[0] ?? '');
+  return `${formatGroupHeader(commands.length)}${example === '' ? '' : `: ${example}`}`;
+}
+
 /** Formats the voters, followed by the non-voters in parentheses. */
 function formatMembers({ members }: MembersLink): string {
   const voters = Object.keys(members).filter((uid) => members[uid]?.role === 'voting');
@@ -289,5 +303,6 @@ TEXT_PROVIDERS.push({
   whenSent: describeSentStoreMessage,
   ofReply: describeStoreReply,
   ofEvent: (event) => (isStoreEvent(event) ? describeStoreEvent(event) : null),
+  ofValue: formatGroupValue,
   ofLink: formatLink,
 });

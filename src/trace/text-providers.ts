@@ -83,6 +83,8 @@ export interface TextProvider {
   readonly ofReply?: (message: Reply, layers?: readonly string[]) => LineText | null;
   /** The text and style of an event, at a server with these layers. */
   readonly ofEvent: (event: TraceEvent, layers?: readonly string[]) => StyledText | null;
+  /** The text of a value that has parts, such as a group of writes. `quote` formats a part. */
+  readonly ofValue?: (value: string, quote: (text: string) => string) => string | null;
   /** The text of a link. `format` formats the links inside it. */
   readonly ofLink: (link: Link, format: (link: Link) => string) => string | null;
 }
@@ -124,6 +126,8 @@ export const registered = {
     TEXT_PROVIDERS.some(({ hasNoInstance }) => hasNoInstance?.(message, layers)),
   eventText: (event: TraceEvent, layers: readonly string[] = []) =>
     queryTextProviders(({ ofEvent }) => ofEvent(event, layers)),
+  valueText: (value: string, quote: (text: string) => string) =>
+    queryTextProviders(({ ofValue }) => ofValue?.(value, quote)),
   linkText: (link: Link, format: (link: Link) => string) =>
     queryTextProviders(({ ofLink }) => ofLink(link, format)),
 };

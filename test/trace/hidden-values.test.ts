@@ -4,6 +4,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { LeaderlessReplica } from '../../src/epaxos/replicas.ts';
+import { formatGroup } from '../../src/store/groups.ts';
+import { STORE_REASON } from '../../src/store/messages/reasons.ts';
 import { StoreReplica } from '../../src/store/replicas.ts';
 import { decodeDatagram } from '../../src/trace/all-datagrams.ts';
 import { hideStoreValues } from '../../src/trace/hidden-commands.ts';
@@ -24,6 +26,8 @@ const LINES = [
   `SET pin=${SECRET}`,
   SECRET,
   'get a',
+  formatGroup([`set pin ${SECRET}`, `add count ${SECRET}`]),
+  formatGroup([`set pin ${SECRET}`, SECRET]),
   'entries "" 10',
 ];
 
@@ -32,7 +36,7 @@ for (const Replica of [StoreReplica, LeaderlessReplica]) {
     const server = new ReplicaHarness(Replica, ['A']);
     server.replica.start();
     const requests = LINES.flatMap((line, index) => {
-      const requestId = `00000000000000aa-1-${index + 1}`;
+      const requestId = `00000000000aa000-1-${index + 1}`;
       return [
         { type: 'request', requestId, value: line },
         { type: 'query', requestId, query: line, isLocal: true },
@@ -48,6 +52,14 @@ for (const Replica of [StoreReplica, LeaderlessReplica]) {
 test('hideValues keeps the verb, the key and the condition of a command', () => {
   assert.deepEqual(hideStoreValues({ update: 'set "my pin" café if 12' }), {
     update: 'set "my pin" (5 bytes) if 12',
+  });
+});
+
+test('hideValues keeps the keys of a refused group, and the reason', () => {
+  const refusal = { what: 'refused', why: STORE_REASON.splitGroup };
+  assert.deepEqual(hideStoreValues({ ...refusal, value: formatGroup(['set a blue', 'oops']) }), {
+    ...refusal,
+    value: formatGroup(['set a (4 bytes)', '(4 bytes)']),
   });
 });
 

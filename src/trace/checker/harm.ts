@@ -18,7 +18,8 @@
 import type { ChainState, Link, RequestId } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { FNV_OFFSET, mixText } from '../../digest.ts';
-import { applyLink, chainOf, digestOf, unbatchLink } from '../../store/messages/links.ts';
+import { writesOf } from '../../store/groups.ts';
+import { applyLink, chainOf, digestOf } from '../../store/messages/links.ts';
 import type { EventOf, TraceEvent } from '../events.ts';
 import { RecentMap } from '../recent.ts';
 import { sentenceOf } from './invariants/all.ts';
@@ -208,7 +209,7 @@ export class HarmCheck {
 
   #describeRequest(id: RequestId, instanceNumber: number): string {
     const link = this.#links.get(instanceNumber);
-    const command = link && unbatchLink(link).find((one) => 'request' in one && one.request === id);
+    const command = link && writesOf(link).find((one) => 'request' in one && one.request === id);
     return command ? formatLink(command) : `request ${id}`;
   }
 }

@@ -6,11 +6,11 @@
  * requests. None of the servers' watch code is used.
  */
 
-import { isUpdate, type Link } from '../../chain.ts';
+import type { Link } from '../../chain.ts';
 import { ClientTable, MAX_CLIENT_TABLE_SIZE } from '../../store/client-table.ts';
 import { KeyValue } from '../../store/machine/key-value.ts';
 import type { Change } from '../../store/machine/state-machine.ts';
-import { unbatchLink } from '../../store/messages/links.ts';
+import { applyNewWrites } from './deduplicate.ts';
 
 /** One change of the log, and the id of its notification. */
 export interface LoggedChange extends Change {
@@ -54,14 +54,11 @@ export function replayChanges(links: ReadonlyMap<number, Link>): LoggedChange[] 
         `cannot replay the log: no trace shows what instance ${instanceNumber} chose`,
       );
     const changes: Change[] = [];
-    for (const command of unbatchLink(link).filter(isUpdate)) {
-      const request = 'request' in command ? command.request : null;
-      // Skip a request that has already been applied.
-      if (request !== null && clientTable.statusOf(request) !== 'new') continue;
-      const answer = machine.apply(command.update, instanceNumber);
+    applyNewWrites(link, instanceNumber, clientTable, ({ update }) => {
+      const answer = machine.apply(update, instanceNumber);
       changes.push(...machine.changes);
-      if (request !== null) clientTable.remember(request, instanceNumber, answer);
-    }
+      return answer;
+    });
     for (const [index, change] of changes.entries()) {
       const isLast = index === changes.length - 1;
       const id = isLast ? `${instanceNumber}` : `${instanceNumber}:${index + 1}`;

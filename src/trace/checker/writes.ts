@@ -5,9 +5,11 @@
 
 import { isUpdate, type Link, type RequestId } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
+import { ungroup } from '../../store/groups.ts';
 import { parseExpireCommand } from '../../store/machine/locks.ts';
 import { unbatchLink } from '../../store/messages/links.ts';
 import type { EventOf, TraceEvent } from '../events.ts';
+import { splitRequest } from '../groups.ts';
 import type { Breach } from './invariants/invariant.ts';
 import { formatLink } from './invariants/links.ts';
 import { INVARIANT } from './invariants/numbers.ts';
@@ -51,7 +53,8 @@ export class WriteCheck {
 
   /** Checks the first announcement of an instance's link. */
   checkAnnouncement(server: Uid, link: Link): Breach | null {
-    for (const { update } of unbatchLink(link).filter(isUpdate)) {
+    const updates = unbatchLink(link).filter(isUpdate);
+    for (const { update } of updates.flatMap((one) => [one, ...(ungroup(one) ?? [])])) {
       const fate = this.#fates.get(update);
       if (fate !== undefined) fate.isAnnounced = true;
       // Servers propose the expiry of a lock themselves.
@@ -78,12 +81,17 @@ export class WriteCheck {
 
   #recordWrite({ from, message }: EventOf<'receive'>): void {
     if (from !== null || (message.type !== 'propose' && message.type !== 'request')) return;
-    const { value } = message;
-    if (message.type === 'request') {
-      const values = this.#requests.get(message.requestId) ?? [];
-      if (values.includes(value)) return;
-      this.#requests.set(message.requestId, [...values, value]);
+    if (message.type === 'propose') return this.#countSent(message.value);
+    // A group counts as a value, and so does each of its writes, which may also be sent alone.
+    for (const { requestId, value } of [message, ...splitRequest(message)]) {
+      const values = this.#requests.get(requestId) ?? [];
+      if (values.includes(value)) continue;
+      this.#requests.set(requestId, [...values, value]);
+      this.#countSent(value);
     }
+  }
+
+  #countSent(value: string): void {
     const fate = this.#fates.get(value) ?? { sent: 0, effects: 0, isAnnounced: false };
     fate.sent += 1;
     this.#fates.set(value, fate);

@@ -11,6 +11,7 @@ import {
 import type { ValueReply } from '../../../layers/clients/messages.ts';
 import type { Reply } from '../../../messages.ts';
 import type { EventOf } from '../../events.ts';
+import { splitAnswer } from '../../groups.ts';
 import { RecentMap } from '../../recent.ts';
 import type { Invariant } from './invariant.ts';
 import { formatLink, requestKeyOf } from './links.ts';
@@ -161,7 +162,14 @@ class RequestEffects {
     if (message.type === 'value') return this.#checkRead(message);
     // Both replies confirm a request. A key-value store sends `answered`, which adds the result.
     if (message.type !== 'chosen' && message.type !== 'answered') return null;
-    const { requestId, instanceNumber } = message;
+    for (const write of message.type === 'answered' ? splitAnswer(message) : [message]) {
+      const problem = this.#checkConfirmation(write.requestId, write.instanceNumber);
+      if (problem !== null) return problem;
+    }
+    return null;
+  }
+
+  #checkConfirmation(requestId: RequestId, instanceNumber: number): string | null {
     const effectInstance = this.#effects.get(requestKeyOf(requestId));
     if (effectInstance === instanceNumber) return null;
     const mayBeUnrecorded = this.#run.hasTraceGap || this.#effects.hasEvicted;
