@@ -15,6 +15,7 @@ import type {
 import type { Uid } from '../../composable-paxos.ts';
 import type { PeerMessage, PrepareOrAccept } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
+import { ungroup } from '../../store/groups.ts';
 import { combineDigests, type SnapshotSource } from '../../store/log/snapshot.ts';
 import { digestOf, isBatch, unbatchLink } from '../../store/messages/links.ts';
 import type { Store, StorePiece } from '../../store/store.ts';
@@ -235,6 +236,26 @@ export const STORE_BUGS = defineBugs(CLUSTER_FEATURES, {
       protected override reasonToDrop(link: ClientLink): string | null {
         const isSettled = 'request' in link && this.requestStatus(link.request) !== 'new';
         return isSettled ? null : super.reasonToDrop(link);
+      }
+    },
+  },
+  'group-after-retry': {
+    description: 'a new group executes all its writes, even one whose retry was chosen first',
+    invariants: [INVARIANT.correctReplies],
+    faults: [FAULT.messageLoss, FAULT.lateDatagrams],
+    replicaClass: class GroupAfterRetry extends SmallStoreReplica {
+      /** The ids of the links that hold a new group. Its writes have the same id. */
+      #newGroups: readonly LinkId[] = [];
+
+      protected override apply(link: Link, instanceNumber: number): void {
+        this.#newGroups = unbatchLink(link)
+          .filter((one) => 'request' in one && ungroup(one) !== null && super.takesEffect(one))
+          .map(({ id }) => id);
+        super.apply(link, instanceNumber);
+      }
+
+      protected override takesEffect(link: UpdateWithRequestId | UpdateLink): boolean {
+        return this.#newGroups.includes(link.id) || super.takesEffect(link);
       }
     },
   },

@@ -14,6 +14,7 @@ import type { ChangeMessage } from '../../store/messages/messages.ts';
 import { isDefiniteNo } from '../../trace/checker/history.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
 import { chainAfter, effectsOf } from '../../trace/fold.ts';
+import { splitAnswer } from '../../trace/groups.ts';
 
 type Write = RequestMessage | ChangeMessage;
 
@@ -55,7 +56,10 @@ export class AnswerCheck {
   /** Returns why an outcome is a yes without an effect, or null. */
   checkYes(sent: ClientMessage, outcome: Outcome): string | null {
     if (!isWrite(sent) || outcome.outcome !== 'answered') return null;
-    if (this.#applied.has(sent.requestId) || this.#wasMadeAlready(sent)) return null;
+    const { reply } = outcome;
+    const confirmed = reply.type === 'answered' ? splitAnswer(reply) : [sent];
+    const isApplied = confirmed.every(({ requestId }) => this.#applied.has(requestId));
+    if (isApplied || this.#wasMadeAlready(sent)) return null;
     const claim = `${outcome.server} told a client that ${describe(sent)} is done`;
     return `${claim}, but it was not in effect while the client waited`;
   }

@@ -15,6 +15,7 @@ import { formatExpireCommand, parseExpireCommand } from '../../store/machine/loc
 import { parseResult } from '../../store/machine/results.ts';
 import { splitWords } from '../../store/machine/state-machine.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
+import { splitRequest } from '../../trace/groups.ts';
 
 const ROUNDING_ERROR_MS = 0.001;
 
@@ -57,11 +58,13 @@ export class LockDurationCheck {
 
   #onReceive({ message, at }: EventOf<'receive'>): void {
     if (message.type !== 'request' && message.type !== 'propose') return;
-    const [verb, name = '', , ms = 0] = splitWords(message.value) ?? [];
-    if (verb !== 'lock' && verb !== 'renew' && verb !== 'unlock') return;
-    if (message.type === 'propose') this.#uncheckedLocks.add(name);
-    else if (!this.#requests.has(message.requestId))
-      this.#requests.set(message.requestId, { name, forMs: Number(ms), arrivedAtMs: at });
+    for (const write of message.type === 'request' ? splitRequest(message) : [message]) {
+      const [verb, name = '', , ms = 0] = splitWords(write.value) ?? [];
+      if (verb !== 'lock' && verb !== 'renew' && verb !== 'unlock') continue;
+      if (write.type === 'propose') this.#uncheckedLocks.add(name);
+      else if (!this.#requests.has(write.requestId))
+        this.#requests.set(write.requestId, { name, forMs: Number(ms), arrivedAtMs: at });
+    }
   }
 
   #onApplied({ requests, answers }: EventOf<'apply' | 'done'>, since: number): void {

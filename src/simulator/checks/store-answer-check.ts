@@ -3,14 +3,15 @@
  * Without a leader there is no chain to model, so a command's first execution sets its answer.
  */
 
-import { isUpdate, type RequestId } from '../../chain.ts';
+import type { RequestId } from '../../chain.ts';
+import { writesOf } from '../../store/groups.ts';
 import { validateCommand } from '../../store/machine/commands.ts';
 import { parseExpireCommand, parseLockToken } from '../../store/machine/locks.ts';
 import { validateQuery } from '../../store/machine/queries.ts';
 import { splitWords } from '../../store/machine/state-machine.ts';
-import { unbatchLink } from '../../store/messages/links.ts';
 import type { AnsweredReply, FoundReply } from '../../store/messages/messages.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
+import { splitAnswer, splitRequest } from '../../trace/groups.ts';
 import { StoreModel } from '../clients/store-clients.ts';
 
 /** Where a request took effect: an instance, or without a leader a version. */
@@ -39,10 +40,15 @@ export class StoreAnswerCheck {
     if (event.event === 'done') return this.#onExecuted(event);
     if (event.event !== 'receive' && event.event !== 'reply') return null;
     const { message } = event;
-    if (message.type === 'request') this.#texts.set(message.requestId, message.value);
+    if (message.type === 'request') {
+      for (const { requestId, value } of splitRequest(message)) this.#texts.set(requestId, value);
+    }
     if ('isCreateOnly' in message) this.#createOnlyRequests.add(message.requestId);
     if ('query' in message) this.#texts.set(message.requestId, message.query);
-    if (message.type === 'answered') return this.#checkAnswer(event.server, message);
+    if (message.type === 'answered') {
+      const problems = splitAnswer(message).map((write) => this.#checkAnswer(event.server, write));
+      return problems.find((problem) => problem !== null) ?? null;
+    }
     return message.type === 'found' ? this.#checkResult(event.server, message) : null;
   }
 
@@ -57,7 +63,7 @@ export class StoreAnswerCheck {
     const position = this.#openInstance;
     this.#openInstance = instanceNumber;
     // The model cannot follow a gap, or a state machine with other commands.
-    const commands = link === null ? [] : unbatchLink(link).filter(isUpdate);
+    const commands = link === null ? [] : writesOf(link);
     const isUnknown = commands.some(
       ({ update }) => validateCommand(update) !== null && parseExpireCommand(update) === null,
     );

@@ -28,8 +28,15 @@ import type { Operation } from '../../trace/checker/register-history.ts';
 import type { StoreOperation } from '../../trace/checker/store-history.ts';
 import type { TraceEvent } from '../../trace/events.ts';
 import { formatTime } from '../../trace/line.ts';
+import { Random } from '../world/random.ts';
 import type { World } from '../world/world.ts';
-import { type RegisterOperation, StoreWorkload, toRequestForKey } from './store-clients.ts';
+import { GroupSender } from './group-sender.ts';
+import {
+  INVALID_COMMAND,
+  type RegisterOperation,
+  StoreWorkload,
+  toRequestForKey,
+} from './store-clients.ts';
 
 /** An operation for the named client, which starts it when its earlier operations have ended. */
 export interface ScheduledOperation {
@@ -39,6 +46,8 @@ export interface ScheduledOperation {
   readonly options: Options;
   /** In a store: the key to set or get. By default, the workload picks a key and a command. */
   readonly key?: string;
+  /** In a store with one order: turns a write into a group of writes, which this seed determines. */
+  readonly groupSeed?: number;
 }
 
 /**
@@ -82,6 +91,11 @@ export function sessionIdOf(client: string): string {
   return client.padStart(16, '0');
 }
 
+/** Returns a client name whose session id suits a group: see `store/groups.ts`. */
+export function groupClientOf(client: string): string {
+  return `${client}000`;
+}
+
 /** Returns a request id whose `since` is instance 1, which is valid for any request. */
 export function firstInstanceRequestId(client: string, number: number): RequestId {
   return `${sessionIdOf(client)}-1-${number}`;
@@ -91,7 +105,11 @@ export function firstInstanceRequestId(client: string, number: number): RequestI
  * Creates a client session that uses the simulated network and timers, and tells the world of each
  * outcome.
  */
-export function createClientSession(world: World, name: string): ClientSession {
+export function createClientSession(
+  world: World,
+  name: string,
+  onSend: (message: ClientMessage) => void = () => {},
+): ClientSession {
   let lastSent: ClientMessage; // a session sends something before it reports an outcome
   class ObservedSession extends ClientSession {
     override inquire(request: SessionRequest, options: Options, done: (outcome: Outcome) => void) {
@@ -105,6 +123,7 @@ export function createClientSession(world: World, name: string): ClientSession {
     after: (delayMs, callback) => world.setTimer(delayMs, callback),
     send: (to, message) => {
       lastSent = message;
+      onSend(message);
       world.sendFromClient(name, to, message);
     },
   });
@@ -125,6 +144,7 @@ export class Clients {
   /** Whether every server started so far supports quorum reads. Null before the first start. */
   #hasQuorumReads: boolean | null = null;
   #operationCount = 0;
+  #groupSessionCount = 0;
 
   /** `onViolation` is called with the number of a violated invariant and an explanation. */
   constructor(
@@ -158,17 +178,51 @@ export class Clients {
   enqueue(operation: ScheduledOperation): void {
     let client = this.#clients.get(operation.client);
     if (client === undefined) {
-      client = new Client(operation.client, this.#world, {
-        start: (operation) => this.#startOperation(operation),
-        onEnded: (...args) => this.#onOperationEnded(...args),
-      });
+      client = this.#createClient(operation.client);
       this.#clients.set(operation.client, client);
     }
     client.enqueue(operation);
   }
 
-  #startOperation(operation: ScheduledOperation): StartedOperation {
-    const request = this.#buildRequest(operation);
+  #createClient(name: string): Client {
+    const session = createClientSession(this.#world, name);
+    const sender = new GroupSender(this.#world, (onSend) => {
+      this.#groupSessionCount += 1;
+      return createClientSession(this.#world, groupClientOf(`f${this.#groupSessionCount}`), onSend);
+    });
+    return new Client((operation, done) => {
+      if (operation.groupSeed !== undefined) return this.#sendGroup(operation, sender, done);
+      const started = this.#startOperation(operation, this.#buildRequest(operation));
+      session.inquire(started.request, started.options, (outcome) => {
+        this.#onOperationEnded(started, outcome);
+        done();
+      });
+    });
+  }
+
+  /** Sends a group, and calls `done` when all its writes have ended. Each is an operation. */
+  #sendGroup(operation: ScheduledOperation, sender: GroupSender, done: () => void): void {
+    const { client, question, options, groupSeed = 0 } = operation;
+    const random = new Random(groupSeed, 'group');
+    const commands = this.#workload.toGroup(
+      'value' in question ? question.value : '',
+      client,
+      random,
+    );
+    let openCount = commands.length;
+    const writes = commands.map((value) => {
+      const started = this.#startOperation(operation, { type: 'request', value });
+      const onEnded = (outcome: Outcome, isAbandoned: boolean) => {
+        this.#onOperationEnded(started, outcome, isAbandoned || value === INVALID_COMMAND);
+        openCount -= 1;
+        if (openCount === 0) done();
+      };
+      return { value, onEnded };
+    });
+    sender.send(writes, options, random);
+  }
+
+  #startOperation(operation: ScheduledOperation, request: SessionRequest): StartedOperation {
     const callMs = this.#world.nowMs;
     return {
       ...operation,
@@ -203,7 +257,7 @@ export class Clients {
     return findHistoryContradiction(this.#recorder, 'servers');
   }
 
-  #onOperationEnded(operation: StartedOperation, outcome: Outcome): void {
+  #onOperationEnded(operation: StartedOperation, outcome: Outcome, mayFail = false): void {
     const recorded = operation.recordOutcome(this.#world.nowMs, outcome);
     // Only an operation on a store has a command `line`.
     if (recorded !== null && 'line' in recorded && recorded.outcome === 'ok') {
@@ -212,7 +266,8 @@ export class Clients {
     }
     // A create-only request is right to be refused if its owner holds the lock.
     const hasLost = outcome.outcome === 'refused' && 'isCreateOnly' in operation.request;
-    if (outcome.outcome !== 'answered' && !hasLost) this.#checkTimeout(operation, outcome.lastWord);
+    if (outcome.outcome !== 'answered' && !hasLost && !mayFail)
+      this.#checkTimeout(operation, outcome.lastWord);
   }
 
   #checkTimeout({ request, options, callMs }: StartedOperation, lastWord: string): void {
@@ -240,22 +295,17 @@ export function unansweredWriteOf(
   return parseExpireCommand(event.value) && { client: event.server, value: event.value };
 }
 
-/** Callbacks for the start and the end of a client's operation. */
-interface ClientListener {
-  start(operation: ScheduledOperation): StartedOperation;
-  onEnded(operation: StartedOperation, outcome: Outcome): void;
-}
+/** Runs an operation, and calls `done` when it has ended. */
+type Perform = (operation: ScheduledOperation, done: () => void) => void;
 
 /** A client that runs one operation at a time. */
 class Client {
-  readonly #session: ClientSession;
-  readonly #listener: ClientListener;
+  readonly #perform: Perform;
   readonly #queue: ScheduledOperation[] = [];
   #isBusy = false;
 
-  constructor(name: string, world: World, listener: ClientListener) {
-    this.#listener = listener;
-    this.#session = createClientSession(world, name);
+  constructor(perform: Perform) {
+    this.#perform = perform;
   }
 
   enqueue(operation: ScheduledOperation): void {
@@ -268,10 +318,8 @@ class Client {
     const operation = this.#queue.shift();
     if (operation === undefined) return;
     this.#isBusy = true;
-    const started = this.#listener.start(operation);
-    this.#session.inquire(started.request, started.options, (outcome) => {
+    this.#perform(operation, () => {
       this.#isBusy = false;
-      this.#listener.onEnded(started, outcome);
       this.#startNext();
     });
   }

@@ -9,22 +9,16 @@
  * match those of a separate state machine, which applies each chosen command once.
  */
 
-import {
-  isUpdate,
-  type Link,
-  type RequestId,
-  type UpdateLink,
-  type UpdateWithRequestId,
-} from '../../chain.ts';
+import type { Link, RequestId, UpdateLink, UpdateWithRequestId } from '../../chain.ts';
 import type { SessionRequest } from '../../layers/clients/session.ts';
 import { ClientTable } from '../../store/client-table.ts';
 import { KeyValue } from '../../store/machine/key-value.ts';
 import { parseLockHolder, parseLockToken } from '../../store/machine/locks.ts';
 import { quoteWord, splitWords } from '../../store/machine/state-machine.ts';
-import { unbatchLink } from '../../store/messages/links.ts';
+import { applyNewWrites } from '../../trace/checker/deduplicate.ts';
 import { parseLockLine } from '../../trace/checker/lock-history.ts';
 import type { StoreOperation } from '../../trace/checker/store-history.ts';
-import { hashText } from '../world/random.ts';
+import { hashText, type Random } from '../world/random.ts';
 import { SMALL_CLIENT_TABLE_SIZE } from '../world/replicas.ts';
 
 /** A register operation from a schedule. For a store, it is translated to a command or query. */
@@ -50,6 +44,9 @@ const FENCED_KEY = 'w0';
  */
 const VERSIONED_KEYS = ['v0', 'v1'] as const;
 const KEYS = [...REGISTER_KEYS, ...TEXT_KEYS, ...NUMBER_KEYS];
+
+/** A command that every store refuses. */
+export const INVALID_COMMAND = 'nonsense';
 
 /** Returns the store command for a fire-and-forget value of a schedule. */
 export function toStoreCommand(value: string): string {
@@ -130,6 +127,23 @@ export class StoreWorkload {
       : `get ${this.#pickKey(KEYS, hash)}`;
     if (hasQuorumReads && !isLocal && hash % 2 === 0) return { type: 'quorum_query', query };
     return { type: 'query', query, isLocal };
+  }
+
+  /**
+   * Translates a schedule's write into the commands of a group. Many groups repeat a command, whose
+   * answer then depends on the order. Some have an invalid one, so that they are refused.
+   */
+  toGroup(value: string, owner: string, random: Random): string[] {
+    const commands = Array.from({ length: 2 + random.below(3) }, (_, index) => {
+      this.#operationCount += 1;
+      const ownValue = `${value}.${index + 1}`;
+      return random.chance(0.15)
+        ? this.#lockCommand(owner, ownValue)
+        : this.#keyCommand(ownValue, random.below(2 ** 32));
+    });
+    if (random.chance(0.4)) commands.push(random.pick(commands));
+    if (random.chance(0.15)) commands.splice(random.below(commands.length), 0, INVALID_COMMAND);
+    return commands;
   }
 
   /** Records the answer to an operation. */
@@ -219,21 +233,15 @@ export class StoreModel {
    */
   apply(link: Link, instanceNumber: number): readonly (UpdateLink | UpdateWithRequestId)[] {
     if (!this.#states.has(1)) this.#states.set(1, [...this.#machine.snapshot()]);
-    const effects = unbatchLink(link)
-      .filter(isUpdate)
-      .filter((command) => this.#execute(command, instanceNumber));
+    const effects: (UpdateLink | UpdateWithRequestId)[] = [];
+    applyNewWrites(link, instanceNumber, this.#clientTable, (write) => {
+      const answer = this.#machine.apply(write.update, instanceNumber);
+      if ('request' in write) this.#answers.set(write.request, answer);
+      effects.push(write);
+      return answer;
+    });
     this.#states.set(instanceNumber + 1, [...this.#machine.snapshot()]);
     return effects;
-  }
-
-  /** Applies one command unless it is a duplicate. Returns whether it took effect. */
-  #execute(link: UpdateLink | UpdateWithRequestId, instanceNumber: number): boolean {
-    if ('request' in link && this.#clientTable.statusOf(link.request) !== 'new') return false;
-    const answer = this.#machine.apply(link.update, instanceNumber);
-    if (!('request' in link)) return true;
-    this.#answers.set(link.request, answer);
-    this.#clientTable.remember(link.request, instanceNumber, answer);
-    return true;
   }
 
   /** Returns the answer to a request, if it has taken effect. */

@@ -36,6 +36,15 @@ const STORE_PREDICATES = {
       answers.some((answer) => FAILURE_ANSWERS.includes(answer)),
   },
   reply: {
+    'a group answered': ({ message }) =>
+      message.type === 'answered' && message.writes !== undefined,
+    'a group refused': ({ message }) =>
+      message.type === 'refused' && message.why === STORE_REASON.splitGroup,
+    'a write chosen before its group': ({ message }) =>
+      message.type === 'answered' &&
+      (message.writes ?? []).some(
+        (write) => write !== null && write.instanceNumber < message.instanceNumber,
+      ),
     'a query answered': ({ message }) => message.type === 'found',
     'a duplicate request answered from the client table': (event, serverRecord) =>
       event.message.type === 'answered' && isImmediateReply(event, serverRecord),

@@ -6,7 +6,7 @@ import type { Schedule } from './actions.ts';
 import { withDoubtfulStates } from './doubtful-states.ts';
 import { FAULT, type Fault } from './fault-names.ts';
 import { FAULTS_NOT_IN_EPAXOS, generateLeaderlessSchedule } from './leaderless-schedule.ts';
-import { withFinalWrites } from './load.ts';
+import { withFinalWrites, withGroups } from './load.ts';
 import { generateMembersSchedule } from './members-schedule.ts';
 import { pickStormMix, withStormsFor } from './mode-storms.ts';
 import { generateSchedule } from './schedule.ts';
@@ -28,7 +28,7 @@ export function generateScheduleFor(
   seconds: number,
   faults: readonly Fault[] | null = null,
 ): Schedule {
-  const { members, leaderless, leases = false } = kind;
+  const { members, store, leaderless, leases = false } = kind;
   const ownFaults = pickOwnFaults(kind, seed);
   const generate = leaderless === true ? generateLeaderlessSchedule : generateSchedule;
   const basic =
@@ -39,7 +39,9 @@ export function generateScheduleFor(
   const schedule = basic.faults.includes(FAULT.storms)
     ? withSharperFaults(withStormsFor(kind, basic), leases)
     : withDoubtfulStates(basic);
-  return { ...(members === true ? schedule : withFinalWrites(schedule, leases)), endsIdle: true };
+  const complete = members === true ? schedule : withFinalWrites(schedule, leases);
+  const hasGroups = store === true && leaderless !== true;
+  return { ...(hasGroups ? withGroups(complete) : complete), endsIdle: true };
 }
 
 /** Picks faults that need a run of their own. Returns null for a run with a random mix. */

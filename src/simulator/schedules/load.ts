@@ -23,6 +23,9 @@ const BACK_TO_BACK_PROBABILITY = 0.4;
 /** The range of a client's timeout, as exponents for `Random.powerOfTen`: 200 ms to 8 s. */
 const TIMEOUT_MS_EXPONENTS = [2.3, 3.9] as const;
 
+/** The share of a store's runs that have groups, and the share of their writes that are groups. */
+const GROUP_SHARE = { ofRuns: 0.4, ofWrites: 0.5 };
+
 const PROBE_PREFIX = 'healed-';
 
 /** Tests whether a value is a probe. */
@@ -107,6 +110,19 @@ export function withFinalWrites(schedule: Schedule, hasMaster: boolean): Schedul
     if (!isClientOperation(action) || action.atMs < peaceMs) return [action];
     const options = { ...action.options, server: random.pick(mayMove ? uids : voters), mayMove };
     return [action, { ...action, question: { type: 'request', value: 'last' }, options }];
+  });
+  return { ...schedule, actions };
+}
+
+/** For some seeds, turns writes into groups of writes. A write to a given key stays as it is. */
+export function withGroups(schedule: Schedule): Schedule {
+  const random = new Random(schedule.seed, 'groups');
+  if (!random.chance(GROUP_SHARE.ofRuns)) return schedule;
+  const actions = schedule.actions.map((action): Action => {
+    const mayBeGroup =
+      isClientOperation(action) && action.question.type === 'request' && action.key === undefined;
+    const isGroup = mayBeGroup && random.chance(GROUP_SHARE.ofWrites);
+    return isGroup ? { ...action, groupSeed: random.below(2 ** 32) } : action;
   });
   return { ...schedule, actions };
 }

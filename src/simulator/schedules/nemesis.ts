@@ -232,7 +232,8 @@ export function describeAction(action: Action): string {
   const time = `${(action.atMs / 1_000).toFixed(3)} s`.padStart(9);
   const duration = 'forMs' in action ? ` for ${Math.round(action.forMs)} ms` : '';
   const failover = isClientOperation(action) && action.options.mayMove ? ', then others' : '';
-  return `${time}  ${formatAction(action)}${duration}${failover}`;
+  const group = 'groupSeed' in action ? ', as a group' : '';
+  return `${time}  ${formatAction(action)}${group}${duration}${failover}`;
 }
 
 /** The replica classes and the clients of a run. */

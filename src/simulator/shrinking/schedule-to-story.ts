@@ -7,7 +7,9 @@
  * there. So the story may end differently from the simulation.
  */
 
+import { parseRequestId } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
+import { groupIdOf } from '../../store/groups.ts';
 import type { MembersChange } from '../../store/messages/messages.ts';
 import { hasLeaseLayer } from '../../trace/checker/specification.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
@@ -233,10 +235,12 @@ class StoryWriter {
 
   /** Returns the story's name (`c1` to `c9`) for the client that sent this request. */
   #clientName(requestId: string): string {
-    // A request id starts with the id of its client.
-    const clientId = requestId.split('-')[0] ?? '';
+    const clientId = parseRequestId(requestId).client;
+    // A write that is retried alone belongs to the sender of its group.
     const clientName =
-      this.#clientNames.get(clientId) ?? `c${(this.#clientNames.size % STORY_CLIENT_COUNT) + 1}`;
+      this.#clientNames.get(clientId) ??
+      this.#clientNames.get(parseRequestId(groupIdOf(requestId)).client) ??
+      `c${(this.#clientNames.size % STORY_CLIENT_COUNT) + 1}`;
     this.#clientNames.set(clientId, clientName);
     return clientName;
   }

@@ -396,7 +396,9 @@ export class StoryActions {
   /** Sends a client's operation. A repeated write or membership change reuses its request id. */
   sendRequest(uid: Uid, client: string, request: SessionRequest): void {
     const isWrite = request.type === 'request' || request.type === 'change';
-    const requestId = this.#clients.requestId(client, isWrite ? JSON.stringify(request) : null);
+    const requestId =
+      (request.type === 'request' ? this.#clients.groupRequestId(client, request.value) : null) ??
+      this.#clients.requestId(client, isWrite ? JSON.stringify(request) : null);
     this.#fromClient(uid, { ...request, requestId }, client);
   }
 

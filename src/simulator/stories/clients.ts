@@ -9,15 +9,18 @@
 
 import type { RequestId } from '../../chain.ts';
 import type { ClientMessage, Reply } from '../../messages.ts';
+import { writeIdOf } from '../../store/groups.ts';
 import { HistoryRecorder, type RecordOutcome } from '../../trace/checker/history.ts';
 import { type Checkpoint, UndecidedError } from '../../trace/checker/linearizability.ts';
 import { findRegisterContradiction } from '../../trace/checker/register-history.ts';
 import { SearchBudget, STORY_WORK } from '../../trace/checker/search-budget.ts';
 import { findObjectContradiction, nameObjectOf } from '../../trace/checker/store-history.ts';
 import type { TraceEvent } from '../../trace/events.ts';
+import { parseGroupText, splitAnswer, splitRequest } from '../../trace/groups.ts';
 import {
   FIRE_AND_FORGET_CLIENT,
   firstInstanceRequestId,
+  groupClientOf,
   unansweredWriteOf,
 } from '../clients/clients.ts';
 
@@ -85,6 +88,19 @@ export class StoryClients {
     return requestId;
   }
 
+  /**
+   * Returns the request id for a group, or for a write of the client's last group, which is then
+   * retried alone. Returns null for any other value.
+   */
+  groupRequestId(client: string, value: string): RequestId | null {
+    if (!this.#isStore) return null;
+    const sender = groupClientOf(client);
+    if (parseGroupText(value) !== null) return this.requestId(sender, value);
+    const last = this.#lastOperations.get(sender);
+    const index = parseGroupText(last?.value ?? '')?.indexOf(value) ?? -1;
+    return last === undefined || index < 0 ? null : writeIdOf(last.requestId, index);
+  }
+
   /** Records a client's message. `client` is null for a client that does not wait for an answer. */
   recordRequest(client: string | null, message: ClientMessage): void {
     const callMs = this.#nextTimestamp();
@@ -92,11 +108,13 @@ export class StoryClients {
       this.#recorder.recordFireAndForget(FIRE_AND_FORGET_CLIENT, message.value, callMs);
     }
     if (client === null || message.type === 'propose' || message.type === 'reach') return;
-    if (this.#completionCallbacks.has(message.requestId)) return;
-    this.#completionCallbacks.set(
-      message.requestId,
-      this.#recorder.recordCall(client, message, callMs),
-    );
+    for (const call of message.type === 'request' ? splitRequest(message) : [message]) {
+      if (this.#completionCallbacks.has(call.requestId)) continue;
+      this.#completionCallbacks.set(
+        call.requestId,
+        this.#recorder.recordCall(client, call, callMs),
+      );
+    }
   }
 
   /** Records the expiry of a lock, if a server proposes one in this event. */
@@ -109,6 +127,11 @@ export class StoryClients {
   /** Records a reply to a client, and checks the history. */
   recordReply(reply: Reply): void {
     if (!ANSWER_TYPES.includes(reply.type)) return;
+    for (const one of reply.type === 'answered' ? splitAnswer(reply) : [reply])
+      this.#recordAnswer(one);
+  }
+
+  #recordAnswer(reply: Reply): void {
     const outcome = { outcome: 'answered', server: '', reply } as const;
     const operation =
       this.#completionCallbacks.get(reply.requestId)?.(this.#nextTimestamp(), outcome) ?? null;
