@@ -281,6 +281,7 @@ function captionReply({ message }: EventOf<'reply'>, turn: readonly TraceEvent[]
     case 'value':
       return captionReadResult(message.value, 'no value yet', message.isCurrent);
     case 'answered':
+      if (message.writes !== undefined) return muted(`answers the writes of ${message.answer}`);
       return muted(answerText('answers ', message.answer));
     case 'found':
       return captionReadResult(message.found, 'not found', message.isCurrent);
