@@ -19,6 +19,8 @@ import type { HistoryFile } from './clients.ts';
 const MIN_TIMEOUT_MS = 300;
 const MAX_TIMEOUT_MS = 3_000;
 const MAX_PAUSE_MS = 100;
+/** The number of puts that the client sometimes sends at once, so that a server groups them. */
+const BURST_PUTS = 3;
 
 /** An HTTP response. `status` is 0 if none arrived. */
 interface Reply {
@@ -87,6 +89,7 @@ export class HttpChaosClient {
   async #write(timeoutMs: number): Promise<void> {
     this.#sequenceNumber += 1;
     const value = `${this.name}: ${this.#sequenceNumber}`;
+    if (this.#random.chance(0.2)) return this.#putBurst(value, timeoutMs);
     const key = this.#pickKey('write');
     // Keys that are only set and read are fast to check, even after many fire-and-forget writes.
     const isRegister = key.startsWith('r');
@@ -102,6 +105,18 @@ export class HttpChaosClient {
     const { answer, etag } = await this.#get(key, timeoutMs);
     if (answer === null || etag === null || etag === undefined) return;
     await this.#putIfMatch(key, { oldValue: answer, etag }, value, timeoutMs);
+  }
+
+  async #putBurst(value: string, timeoutMs: number): Promise<void> {
+    const port = this.#pickPort();
+    const puts = Array.from({ length: BURST_PUTS }, (_, index) =>
+      this.#put(this.#pickKey('write'), `${value}.${index + 1}`, timeoutMs, port),
+    );
+    await Promise.all(puts);
+  }
+
+  #pickPort(): number {
+    return this.#random.pick([...this.#ports.values()]);
   }
 
   /** Picks a key that the other clients also use. */
@@ -124,9 +139,9 @@ export class HttpChaosClient {
     });
   }
 
-  #put(key: string, value: string, timeoutMs: number): Promise<OperationResult> {
+  #put(key: string, value: string, timeoutMs: number, port?: number): Promise<OperationResult> {
     return this.#record(`set ${key} ${quoteWord(value)}`, async () => {
-      const { status, text } = await this.#fetch('PUT', key, {}, value, timeoutMs);
+      const { status, text } = await this.#fetch('PUT', key, {}, value, timeoutMs, port);
       return status === 200 || status === 201
         ? { answer: 'ok', outcome: 'ok' }
         : this.#unknownResult(text);
@@ -190,8 +205,8 @@ export class HttpChaosClient {
     headers: Record<string, string>,
     body: string | null,
     timeoutMs: number,
+    port = this.#pickPort(),
   ): Promise<Reply> {
-    const port = this.#random.pick([...this.#ports.values()]);
     const url = `http://${LOOPBACK}:${port}/kv/${encodeURIComponent(key)}`;
     const signal = AbortSignal.timeout(Math.ceil(timeoutMs));
     try {

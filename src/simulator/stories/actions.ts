@@ -393,7 +393,10 @@ export class StoryActions {
     this.#fromClient(uid, { type: 'propose', value: unescapeStoryValue(escapedValue) });
   }
 
-  /** Sends a client's operation. A repeated write or membership change reuses its request id. */
+  /**
+   * Sends a client's operation. A repeated write or membership change reuses its request id, and
+   * so does a write of the client's last group.
+   */
   sendRequest(uid: Uid, client: string, request: SessionRequest): void {
     const isWrite = request.type === 'request' || request.type === 'change';
     const requestId =
