@@ -109,6 +109,7 @@ export class HarmCheck {
       case 'told':
         return this.#checkAnnouncement(event.server, event.instanceNumber, event.value);
       case 'advance':
+        this.#storeStates.recordAdvance(event);
         return this.#onAdvance(event);
       case 'apply':
         return this.#checkApply(event);

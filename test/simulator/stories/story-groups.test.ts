@@ -28,6 +28,20 @@ test('a group that executes a retried write again violates invariant 9', () => {
   assert.equal(playRetryBeforeGroup('break group-after-retry').violations[0]?.invariant, 9);
 });
 
+test('a group whose writes were all retried first does not make a snapshot look wrong', () => {
+  const retries = ['request A c1 add n 1', 'request A c1 add n 10', `request A c1 ${GROUP}`];
+  // After seven links, the next one makes the servers take a snapshot.
+  const earlier = [1, 2, 3, 4, 5].map((number) => `submit A set k ${number}`);
+  const commands = [
+    ...['cluster A B C of stores', 'start A B', 'deliver all', `request C c1 ${GROUP}`],
+    ...[...earlier, ...retries].flatMap((command) => [command, 'deliver all']),
+    'wait 1000',
+  ];
+  const { violations, text } = executeStory(`${commands.join('\n\n')}\n`);
+  assert.match(text, /#9 +I take a snapshot/);
+  assert.deepEqual(violations, []);
+});
+
 test('replayChanges applies each write of a group once', () => {
   const links = new Map<number, Link>();
   for (const event of playRetryBeforeGroup().events) {

@@ -25,7 +25,9 @@ export const SAME_STATE: Invariant = {
       start: ({ state }) => checkDigest(state.instanceNumber, digestOf(state)),
       resume: ({ state }) => checkDigest(state.instanceNumber, digestOf(state)),
       save: ({ instanceNumber, digest }) => checkDigest(instanceNumber, digest),
-      advance: ({ instanceNumber, chain, digest }) => {
+      advance: (event) => {
+        const { instanceNumber, chain, digest } = event;
+        storeChecker.recordAdvance(event);
         const computed = chain === null ? digest : digestOf(chain);
         if (computed !== digest)
           return `the server reports digest ${digest} for a chain whose digest is ${computed}`;

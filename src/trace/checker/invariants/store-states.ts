@@ -2,6 +2,8 @@
  * Checks that key-value servers at the same instance have the same state and give the same answers.
  * States are compared by their digests.
  */
+import { unbatchLink } from '../../../chain.ts';
+import { ungroup } from '../../../store/groups.ts';
 import type { EventOf } from '../../events.ts';
 import { RecentMap } from '../../recent.ts';
 import { MAX_INSTANCES } from './instances.ts';
@@ -11,8 +13,19 @@ export class StoreStateChecker {
   readonly #digests = new RecentMap<number, string>(MAX_INSTANCES);
   /** The answers to the commands of each instance, as the first server reported them. */
   readonly #answers = new RecentMap<number, string>(MAX_INSTANCES);
+  /** The instances that follow a group. */
+  readonly #afterGroups = new RecentMap<number, true>(MAX_INSTANCES);
   /** The lowest instance with a digest. A restored store starts far beyond instance 1. */
   #firstInstance = Number.POSITIVE_INFINITY;
+
+  /**
+   * Notes a link with a group. If all its writes were retried first, no `apply` event follows, but
+   * the group's own entry in the client table still changes the digest.
+   */
+  recordAdvance({ instanceNumber, link }: EventOf<'advance'>): void {
+    const hasGroup = link !== null && unbatchLink(link).some((one) => ungroup(one) !== null);
+    if (hasGroup) this.#afterGroups.set(instanceNumber, true);
+  }
 
   /** Compares a server's answers and state with the others'. Returns the difference, or null. */
   checkApply({ instanceNumber, digest, answers }: EventOf<'apply'>): string | null {
@@ -38,7 +51,7 @@ export class StoreStateChecker {
     const earliest =
       hasAllEvents && !this.#digests.hasEvicted ? this.#firstInstance : instanceNumber;
     for (let candidate = instanceNumber; candidate >= earliest; candidate -= 1) {
-      if (!this.#digests.has(candidate)) continue;
+      if (!this.#digests.has(candidate) && !this.#afterGroups.has(candidate)) continue;
       const difference = this.#checkDigest(candidate, digest);
       if (difference === null || event.what !== 'restored') return difference;
       return (
