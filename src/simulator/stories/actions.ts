@@ -393,10 +393,15 @@ export class StoryActions {
     this.#fromClient(uid, { type: 'propose', value: unescapeStoryValue(escapedValue) });
   }
 
-  /** Sends a client's operation. A repeated write or membership change reuses its request id. */
+  /**
+   * Sends a client's operation. A repeated write or membership change reuses its request id, and
+   * so does a write of the client's last group.
+   */
   sendRequest(uid: Uid, client: string, request: SessionRequest): void {
     const isWrite = request.type === 'request' || request.type === 'change';
-    const requestId = this.#clients.requestId(client, isWrite ? JSON.stringify(request) : null);
+    const requestId =
+      (request.type === 'request' ? this.#clients.groupRequestId(client, request.value) : null) ??
+      this.#clients.requestId(client, isWrite ? JSON.stringify(request) : null);
     this.#fromClient(uid, { ...request, requestId }, client);
   }
 
