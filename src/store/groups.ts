@@ -66,9 +66,8 @@ export function formatGroup(commands: readonly string[]): string {
 
 /** Returns the number of writes that the value or the answer of a group names; otherwise null. */
 export function parseGroupSize(request: RequestId, text: string): number | null {
-  if (!request.startsWith(GROUP_DIGITS, SENDER_DIGITS)) return null;
   const size = Number(HEADER.exec(text)?.[1]);
-  return size <= MAX_GROUP_WRITES ? size : null;
+  return size <= MAX_GROUP_WRITES && request.startsWith(GROUP_DIGITS, SENDER_DIGITS) ? size : null;
 }
 
 /** Returns the commands in the value of a request; null if the request is no group. */

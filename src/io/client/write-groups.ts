@@ -18,8 +18,8 @@ interface Group<Result> {
 
 export class WriteGroups<Result extends PoolResult = PoolResult> {
   readonly #send: (request: WriteRequest, limits: Limits) => Promise<Result>;
-  /** The groups of this turn, oldest first. */
-  readonly #groups: Group<Result>[] = [];
+  /** The newest group, until it leaves. */
+  #newest: Group<Result> | null = null;
 
   /** `send` sends one request. */
   constructor(send: (request: WriteRequest, limits: Limits) => Promise<Result>) {
@@ -28,24 +28,27 @@ export class WriteGroups<Result extends PoolResult = PoolResult> {
 
   /** Sends a write after all earlier ones, and resolves with its own outcome and request id. */
   add(request: WriteRequest, limits: Limits): Promise<Result> {
-    if (this.#groups.length === 0) setImmediate(() => this.#flush());
     const bytes = mustTravelAlone(request) ? Number.POSITIVE_INFINITY : encodedBytes(request.value);
-    let group = this.#groups.at(-1);
-    if (group === undefined || !mayJoin(group, bytes, limits)) {
-      group = { limits, writes: [], bytes: 0 };
-      this.#groups.push(group);
-    }
+    const newest = this.#newest;
+    const group = newest !== null && mayJoin(newest, bytes, limits) ? newest : this.#open(limits);
     group.bytes += bytes;
-    const { writes } = group;
-    return new Promise((resolve) => writes.push({ request, resolve }));
+    return new Promise((resolve) => group.writes.push({ request, resolve }));
   }
 
-  #flush(): void {
-    for (const group of this.#groups.splice(0)) {
+  /**
+   * Each group leaves in a callback of its own. So if this server refuses one, its writes are sent
+   * alone before the next group can overtake them.
+   */
+  #open(limits: Limits): Group<Result> {
+    const group: Group<Result> = { limits, writes: [], bytes: 0 };
+    this.#newest = group;
+    setImmediate(() => {
+      if (this.#newest === group) this.#newest = null;
       const [only] = group.writes;
       if (group.writes.length > 1) void this.#sendGroup(group);
-      else only?.resolve(this.#send(only.request, group.limits));
-    }
+      else only?.resolve(this.#send(only.request, limits));
+    });
+    return group;
   }
 
   async #sendGroup({ writes, limits }: Group<Result>): Promise<void> {

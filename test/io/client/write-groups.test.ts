@@ -102,6 +102,17 @@ for (const [condition, middle, limits] of [
   });
 }
 
+test('the writes of a refused group are sent alone, before a later write', async () => {
+  const sent: string[] = [];
+  const groups = new WriteGroups(async ({ value, requestId = '0000000000000000-1-1' }) => {
+    sent.push(`${requestId} ${value}`);
+    return { outcome: 'refused', lastWord: '', requestId };
+  });
+  const writes = [write('a'), write('b'), write('c', { requestId: 'own' })];
+  await Promise.all(writes.map((request) => groups.add(request, LIMITS)));
+  assert.deepEqual(sent.slice(1), ['0000000000000001-1-1 a', '0000000000000002-1-1 b', 'own c']);
+});
+
 test('a group has at most MAX_GROUP_WRITES writes', async () => {
   const sent = await sendInOneTurn(...Array(MAX_GROUP_WRITES + 1).fill([write('a')]));
   assert.deepEqual(sent, [`a group of 100${'\na'.repeat(100)}`, 'a']);
