@@ -174,9 +174,12 @@ export function validateStateFields(
 
 const encoder = new TextEncoder();
 const BEYOND_ASCII = /[\u0080-\uffff]/;
+/** Matches a quote, a backslash, or anything other than printable ASCII. */
+export const NEEDS_ESCAPE = /[^ !#-[\]-~]/;
 
 /** Returns the size of the data on the wire: the bytes of its JSON text in UTF-8. */
 export function encodedBytes(data: unknown): number {
+  if (typeof data === 'string' && !NEEDS_ESCAPE.test(data)) return data.length + '""'.length;
   const text = JSON.stringify(data) ?? '';
   return BEYOND_ASCII.test(text) ? encoder.encode(text).length : text.length;
 }

@@ -53,8 +53,7 @@ function checkVersionAndHostHeader({ rawHeaders, httpVersion }: IncomingMessage)
     });
   }
   // `rawHeaders` alternates between names and values.
-  const names = rawHeaders.filter((_, index) => index % 2 === 0);
-  const hostCount = names.filter((name) => name.toLowerCase() === 'host').length;
+  const hostCount = rawHeaders.filter((text, i) => i % 2 === 0 && /^host$/i.test(text)).length;
   if (hostCount === 1 || (hostCount === 0 && httpVersion === '1.0')) return;
   throw new HttpError(400, `the request must have exactly one Host header, but has ${hostCount}`, {
     closesConnection: true,

@@ -21,9 +21,11 @@ export interface RequestTarget {
   readonly authority: string | null;
 }
 
+const NO_QUERY: ReadonlyMap<string, string> = new Map();
+
 /** Parses the target of a request line, like `/kv/a%20b?local`. */
 export function parseTarget(text: string): RequestTarget {
-  if (text === '*') return { path: ['*'], query: new Map(), authority: null };
+  if (text === '*') return { path: ['*'], query: NO_QUERY, authority: null };
   // Splits `http://HOST/PATH?QUERY`, where the host and the query are optional.
   const [, authority = null, path = '', query = ''] =
     /^(?:http:\/\/([^/?#]*))?(\/[^?#]*)(?:\?([^#]*))?$/i.exec(text) ?? [];
@@ -35,7 +37,7 @@ export function parseTarget(text: string): RequestTarget {
     );
   }
   const parts = path.slice(1).split('/').map(percentDecode);
-  return { path: parts, query: parseQuery(query), authority };
+  return { path: parts, query: query === '' ? NO_QUERY : parseQuery(query), authority };
 }
 
 function parseQuery(text: string): ReadonlyMap<string, string> {

@@ -21,7 +21,7 @@ type Container = Record<string | number, unknown>;
 
 /** Returns the change with copies in place of the long links that the state `before` it has. */
 export function withCopies(change: RecordChange, before: ServerState): RecordChange {
-  const sources = findSources(before);
+  const sources = findSources(change, before);
   if (sources.size === 0) return change;
   const copy: Copy[] = [];
   const replaced = replaceSources(change, [], sources, copy) as RecordChange;
@@ -38,10 +38,15 @@ export function fillCopies(change: RecordChange, before: object | null): void {
 }
 
 /** Returns the values that the next save may repeat, and their places in the state. */
-function findSources({ acceptedValue, kept }: ServerState): Map<unknown, Path> {
+function findSources(
+  change: RecordChange,
+  { acceptedValue, kept }: ServerState,
+): Map<unknown, Path> {
   const sources = new Map<unknown, Path>();
   // The newest links of the log move into a block when there are enough of them.
-  const links: unknown[] = isRecord(kept) && Array.isArray(kept['links']) ? kept['links'] : [];
+  const { set = {}, in: nested = {} } = (change.in?.['kept'] ?? {}) as RecordChange;
+  const hasNewBlock = 'blocks' in set || 'blocks' in nested;
+  const links = hasNewBlock && isRecord(kept) && Array.isArray(kept['links']) ? kept['links'] : [];
   for (const [index, link] of links.entries()) {
     if (isLong(link)) sources.set(link, ['kept', 'links', index]);
   }

@@ -14,7 +14,7 @@
  */
 import { isUpdate, type Link, unbatchLink } from '../../chain.ts';
 import type { LayerEnvironment } from '../../environment.ts';
-import { MAX_VALUE_BYTES } from '../../fields.ts';
+import { MAX_VALUE_BYTES, NEEDS_ESCAPE } from '../../fields.ts';
 
 /** A share of the process's memory. */
 interface Share {
@@ -60,8 +60,6 @@ const ESCAPED_BYTES = 6;
 /** V8 copies a shorter substring instead of making it a view. */
 const MIN_VIEW_LENGTH = 13;
 const BEYOND_LATIN_1 = /[\u0100-\uffff]/;
-/** Matches a quote, a backslash, or anything other than printable ASCII. */
-const NEEDS_ESCAPE = /[^ !#-[\]-~]/;
 const FIRST_PRINTABLE = 0x20;
 const LAST_PRINTABLE = 0x7e;
 const QUOTE = 0x22;
