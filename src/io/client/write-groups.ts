@@ -30,6 +30,7 @@ export class WriteGroups<Result extends PoolResult = PoolResult> {
   add(request: WriteRequest, limits: Limits): Promise<Result> {
     const bytes = mustTravelAlone(request) ? Number.POSITIVE_INFINITY : encodedBytes(request.value);
     const newest = this.#newest;
+    if (newest === null && bytes > MAX_PART_BYTES) return this.#send(request, limits);
     const group = newest !== null && mayJoin(newest, bytes, limits) ? newest : this.#open(limits);
     group.bytes += bytes;
     return new Promise((resolve) => group.writes.push({ request, resolve }));
@@ -72,7 +73,8 @@ export class WriteGroups<Result extends PoolResult = PoolResult> {
 
 /** A group has one line for each write, and no room for an id or a flag. */
 function mustTravelAlone({ requestId, isCreateOnly, value }: WriteRequest): boolean {
-  return requestId !== undefined || isCreateOnly === true || value.includes('\n');
+  const isLong = value.length > MAX_PART_BYTES;
+  return requestId !== undefined || isCreateOnly === true || isLong || value.includes('\n');
 }
 
 /** A group stays small enough for every system's datagrams. Long values would gain nothing. */
