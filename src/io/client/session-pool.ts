@@ -72,7 +72,8 @@ export class SessionPool {
    */
   readonly #idleSessions: PooledSession[] = [];
   readonly #sessions = new Set<PooledSession>();
-  #activeWrites = 0;
+  #usedSlots = 0;
+  #requestsInFlight = 0;
   #hasGivenUp = false;
   /** The writes that wait for a slot, oldest first. Each is told whether it has got one. */
   readonly #queuedWrites = new Set<(hasSlot: boolean) => void>();
@@ -100,8 +101,9 @@ export class SessionPool {
     this.send = send;
   }
 
+  /** The number of reads and writes that sessions are sending. */
   get requestsInFlight(): number {
-    return this.#sessions.size - this.#idleSessions.length;
+    return this.#requestsInFlight;
   }
 
   /** Whether a session waits for the answer to this request. */
@@ -128,7 +130,8 @@ export class SessionPool {
     const { requestId = null } = request;
     const { timeoutMs, signal, size = 1 } = limits;
     const deadlineMs = performance.now() + timeoutMs;
-    const slot = this.#acquireWriteSlots(size, timeoutMs, signal);
+    const entries = size === 1 ? 1 : size + 1; // a group has an entry beside those of its writes
+    const slot = this.#acquireWriteSlots(entries, timeoutMs, signal);
     const hasSlot = await slot;
     const remainingMs = slot === true ? timeoutMs : deadlineMs - performance.now();
     try {
@@ -140,12 +143,13 @@ export class SessionPool {
       }
       return await this.#sendWithSession(request, { ...limits, timeoutMs: remainingMs });
     } finally {
-      if (hasSlot) this.#releaseWriteSlots(size);
+      if (hasSlot) this.#releaseWriteSlots(entries);
     }
   }
 
   /** Stops all sessions. The promises of requests in flight never settle. */
   stop(): void {
+    this.#hasGivenUp = true;
     for (const { session } of this.#sessions) session.stop();
   }
 
@@ -157,13 +161,13 @@ export class SessionPool {
   }
 
   /**
-   * Limits concurrent writes. The client table is bounded, and could evict a client whose request
+   * Limits concurrent writes, by a slot for each entry. The client table is bounded, and could evict a client whose request
    * is queued behind many others. So each voter gets an equal share of the table, and one more
    * share is left for all other clients. Returns false if the write gives up before its turn.
    */
   #acquireWriteSlots(size: number, timeoutMs: number, signal?: Signal): boolean | Promise<boolean> {
     if (this.#hasFreeSlot && this.#queuedWrites.size === 0) {
-      this.#activeWrites += size;
+      this.#usedSlots += size;
       return true;
     }
     return new Promise((resolve) => {
@@ -173,7 +177,7 @@ export class SessionPool {
         alarm.cancel();
         signal?.removeEventListener('abort', giveUp);
         this.#queuedWrites.delete(finish);
-        if (hasSlot) this.#activeWrites += size;
+        if (hasSlot) this.#usedSlots += size;
         resolve(hasSlot);
       };
       signal?.addEventListener('abort', giveUp);
@@ -182,12 +186,12 @@ export class SessionPool {
   }
 
   get #hasFreeSlot(): boolean {
-    return this.#activeWrites < Math.floor(MAX_CLIENT_TABLE_SIZE / (this.getVoters().length + 1));
+    return this.#usedSlots < Math.floor(MAX_CLIENT_TABLE_SIZE / (this.getVoters().length + 1));
   }
 
   /** Frees slots, and passes them on to the oldest queued writes. */
   #releaseWriteSlots(size: number): void {
-    this.#activeWrites -= size;
+    this.#usedSlots -= size;
     for (const finish of this.#queuedWrites) {
       if (!this.#hasFreeSlot) return;
       finish(true);
@@ -195,7 +199,8 @@ export class SessionPool {
   }
 
   #sendWithSession(request: SessionRequest, limits: Limits): Promise<PoolResult> {
-    const { timeoutMs, mayMove = true, signal, isFirstAttempt = false } = limits;
+    const { timeoutMs, mayMove = true, signal, size = 1, isFirstAttempt = false } = limits;
+    this.#requestsInFlight += size;
     const pooled = this.#takeSession(this.getVoters());
     pooled.requestId = null;
     return new Promise((resolve) => {
@@ -208,6 +213,7 @@ export class SessionPool {
         signal?.removeEventListener('abort', giveUp);
         for (const id of pooled.pendingIds) this.replyHandlers.delete(id);
         pooled.pendingIds.clear();
+        this.#requestsInFlight -= size;
         // The write may be sent again, and the session's next one would replace it in the client table.
         const isReusable = !isWrite(request) || !['unknown', 'refused'].includes(outcome.outcome);
         if (isReusable) this.#idleSessions.push(pooled);

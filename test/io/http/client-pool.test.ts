@@ -1,6 +1,7 @@
 /** Tests which servers `/health` counts, and which sessions the pool keeps. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { ClientPool } from '../../../src/io/http/client-pool.ts';
 import type { Reply } from '../../../src/messages.ts';
 
@@ -45,5 +46,36 @@ test('a pool neither keeps nor reuses a session whose write a full store has ref
     pool.sendRequest({ type: 'request', value: 'set a 1' }, { timeoutMs: 60_000 });
   const clients = [await write(), await write()].map(({ requestId }) => requestId?.split('-')[0]);
   assert.notEqual(clients[0], clients[1]);
-  assert.equal(pool.requestsInFlight, 0); // it counts every kept session that is not idle
+  assert.equal(pool.requestsInFlight, 0);
+});
+
+test('a group counts as its writes, and needs one more entry of the client table', async () => {
+  const voters = Array(1_999).fill('A'); // each voter's share is 5 entries
+  const sent: unknown[] = [];
+  const pool = new ClientPool(
+    () => voters,
+    () => 'A',
+    () => 1,
+    (_, message) => sent.push(message),
+  );
+  const send = (size: number) =>
+    pool.sendRequest({ type: 'request', value: 'x' }, { timeoutMs: 60_000, size });
+  const calls = [send(4), send(2)];
+  await setImmediate();
+  const [sentCount, inFlight] = [sent.length, pool.requestsInFlight];
+  pool.giveUp();
+  await Promise.all(calls);
+  assert.deepEqual([sentCount, inFlight], [1, 4]);
+});
+
+test('a stopped pool does not send a group that was still being collected', async () => {
+  const pool = new ClientPool(
+    () => UIDS,
+    () => 'A',
+    () => 1,
+    () => assert.fail(),
+  );
+  const call = pool.groups.add({ type: 'request', value: 'set a 1' }, { timeoutMs: 60_000 });
+  pool.stop();
+  assert.equal((await call).outcome, 'not asked');
 });
