@@ -161,9 +161,10 @@ export class SessionPool {
   }
 
   /**
-   * Limits concurrent writes, by a slot for each entry. The client table is bounded, and could evict a client whose request
-   * is queued behind many others. So each voter gets an equal share of the table, and one more
-   * share is left for all other clients. Returns false if the write gives up before its turn.
+   * Limits concurrent writes, with a slot for each entry that they need in the client table. That
+   * table is bounded, and could evict a client whose request is queued behind many others. So each
+   * voter gets an equal share of it, and one more share is left for all other clients. Returns
+   * false if the write gives up before its turn.
    */
   #acquireWriteSlots(size: number, timeoutMs: number, signal?: Signal): boolean | Promise<boolean> {
     if (this.#hasFreeSlot && this.#queuedWrites.size === 0) {
