@@ -10,7 +10,7 @@
  * A busy master yields to the event loop before it proposes, so that requests that have arrived but
  * are still unread can join the batch. It yields again as long as the queue grows, but it never
  * waits for a request. A master counts as busy if changes are waiting when a link is chosen, or if
- * that link held several writes: its clients get their answers together, and tend to return together.
+ * that link held several writes: their clients get answers together, and tend to return together.
  *
  * A replica applies a batch link by link, and deduplicates each link separately: a request that
  * took effect earlier changes nothing. This layer only creates batches. `links.ts` applies them,
@@ -45,7 +45,7 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
   return class Batches extends Base implements ReplicatedValue {
     /** A zero-delay timer that lets a master read pending requests before it proposes. */
     #yieldTimer: Timer | null = null;
-    /** True from when a batch is chosen until the master starts to yield. */
+    /** True from when a batch or a group is chosen until the master starts to yield. */
     #isAfterBatch = false;
     /** True while the next link is being proposed. */
     #isProposing = false;

@@ -78,6 +78,7 @@ export function parseGroup(request: RequestId, value: string): readonly string[]
   return commands.length === size ? commands : null;
 }
 
+/** Tests only the first line of a link's value. `ungroup` also checks the number of lines. */
 export function isGroup(link: Link): boolean {
   return isUpdate(link) && 'request' in link && parseGroupSize(link.request, link.update) !== null;
 }

@@ -33,7 +33,7 @@ export interface Limits {
   readonly signal?: Signal;
   /** For a group: the number of its writes. */
   readonly size?: number;
-  /** For a write that has an id: whether no copy of it can be waiting at a server. */
+  /** For a write that has an id: true if it was sent only once, in a group that was refused. */
   readonly isFirstAttempt?: boolean;
 }
 
@@ -166,9 +166,13 @@ export class SessionPool {
    * voter gets an equal share of it, and one more share is left for all other clients. Returns
    * false if the write gives up before its turn.
    */
-  #acquireWriteSlots(size: number, timeoutMs: number, signal?: Signal): boolean | Promise<boolean> {
+  #acquireWriteSlots(
+    count: number,
+    timeoutMs: number,
+    signal?: Signal,
+  ): boolean | Promise<boolean> {
     if (this.#hasFreeSlot && this.#queuedWrites.size === 0) {
-      this.#usedSlots += size;
+      this.#usedSlots += count;
       return true;
     }
     return new Promise((resolve) => {
@@ -178,7 +182,7 @@ export class SessionPool {
         alarm.cancel();
         signal?.removeEventListener('abort', giveUp);
         this.#queuedWrites.delete(finish);
-        if (hasSlot) this.#usedSlots += size;
+        if (hasSlot) this.#usedSlots += count;
         resolve(hasSlot);
       };
       signal?.addEventListener('abort', giveUp);
@@ -191,8 +195,8 @@ export class SessionPool {
   }
 
   /** Frees slots, and passes them on to the oldest queued writes. */
-  #releaseWriteSlots(size: number): void {
-    this.#usedSlots -= size;
+  #releaseWriteSlots(count: number): void {
+    this.#usedSlots -= count;
     for (const finish of this.#queuedWrites) {
       if (!this.#hasFreeSlot) return;
       finish(true);
@@ -215,7 +219,7 @@ export class SessionPool {
         for (const id of pooled.pendingIds) this.replyHandlers.delete(id);
         pooled.pendingIds.clear();
         this.#requestsInFlight -= size;
-        // The write may be sent again, and the session's next one would replace it in the client table.
+        // The write may be retried. The session's next one would replace it in the client table.
         const isReusable = !isWrite(request) || !['unknown', 'refused'].includes(outcome.outcome);
         if (isReusable) this.#idleSessions.push(pooled);
         else this.#sessions.delete(pooled);

@@ -30,6 +30,7 @@ export class WriteGroups<Result extends PoolResult = PoolResult> {
   add(request: WriteRequest, limits: Limits): Promise<Result> {
     const bytes = mustTravelAlone(request) ? Number.POSITIVE_INFINITY : encodedBytes(request.value);
     const newest = this.#newest;
+    // A write that fits into no group need not wait, unless it would overtake one.
     if (newest === null && bytes > MAX_PART_BYTES) return this.#send(request, limits);
     const group = newest !== null && mayJoin(newest, bytes, limits) ? newest : this.#open(limits);
     group.bytes += bytes;
@@ -64,6 +65,7 @@ export class WriteGroups<Result extends PoolResult = PoolResult> {
         continue;
       }
       const timeoutMs = Math.max(1, deadlineMs - performance.now());
+      // A full store makes a retry wait, because a copy may be queued elsewhere: see `session.ts`.
       const isFirstAttempt = !(result.outcome === 'refused' && result.wasResent);
       const alone = { ...request, ...(requestId && { requestId }) };
       resolve(this.#send(alone, { ...limits, timeoutMs, isFirstAttempt }));
@@ -71,7 +73,7 @@ export class WriteGroups<Result extends PoolResult = PoolResult> {
   }
 }
 
-/** A group has one line for each write, and no room for an id or a flag. */
+/** Tests for a write that a group cannot hold: a group has one short line for each command. */
 function mustTravelAlone({ requestId, isCreateOnly, value }: WriteRequest): boolean {
   const isLong = value.length > MAX_PART_BYTES;
   return requestId !== undefined || isCreateOnly === true || isLong || value.includes('\n');

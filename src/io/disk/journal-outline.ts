@@ -33,6 +33,7 @@ export function readOutline(source: JournalSource): ServerState {
 function applyToOutline(before: object | null, line: JournalEntry): object {
   const keptChange = line.change.in?.['kept'] as RecordChange | undefined;
   delete keptChange?.in?.['blocks']; // the log's full blocks: see `LinkBlocks`
+  // The copies into those blocks would now have no target.
   const copy =
     line.change.copy?.filter(({ to }) => !to.join().startsWith('in,kept,in,blocks')) ?? [];
   const state = applyJournalEntry(before, {

@@ -1,5 +1,5 @@
 /**
- * Writes a link to the journal once.
+ * Writes a long link to the journal only once.
  *
  * A server saves a link when it accepts it. Once the link is chosen, it is also in the log, and its
  * last command is the chain's `currentValue`. So a line does not repeat these values. It has null

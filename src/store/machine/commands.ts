@@ -286,6 +286,7 @@ function validateArguments({ form }: CommandSpec, words: Words, line: string): s
 
 /** Validates a client's command. Returns an error message or null. */
 export function validateCommand(line: string, parsed = parseStoreCommand(line)): string | null {
+  // `parsed` may be a command that only servers propose. For a client, that is an error.
   const command = 'row' in parsed && !parsed.row.isOfServers ? parsed : parseStoreCommand(line);
   return 'why' in command ? command.why : null;
 }
