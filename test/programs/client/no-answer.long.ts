@@ -76,7 +76,7 @@ suite('--any', () => {
     const cluster = await prepareCluster(t, { uids: [...'ABCDEFGHI'], flags: ['--members'] });
     const quorum = [...'ABCDE'].map((uid) => cluster.server(uid));
     await Promise.all(quorum.map((server) => server.start()));
-    await cluster.waitFor('the founding', () => !cluster.server('E').isNew);
+    await cluster.waitFor('the founding', () => !cluster.server('E').isFounding);
     await Promise.all(quorum.slice(0, -1).map((server) => server.kill()));
     for (const action of ['--status', '--members', '--read --local']) {
       for (let run = 0; run < 3; run += 1) {
