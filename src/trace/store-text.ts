@@ -8,7 +8,7 @@
 import type { Link } from '../chain.ts';
 import type { Uid } from '../composable-paxos.ts';
 import type { Message, PeerMessage, Reply } from '../messages.ts';
-import { formatGroupHeader } from '../store/groups.ts';
+import { formatGroupHeader, ungroup } from '../store/groups.ts';
 import { formatResult } from '../store/machine/results.ts';
 import {
   type MembersEvent,
@@ -231,7 +231,8 @@ function verboseEventText(text: string): StyledText {
 
 /**
  * Formats a batch or a membership link; null for other links. A batch shows its size, and its first
- * link as `format` renders it. If that text is empty, only the size is shown.
+ * link as `format` renders it. If that text is empty, only the size is shown. Each write of a group
+ * counts as a link.
  */
 export function formatLink(link: Link, format: (link: Link) => string): string | null {
   if (isBatch(link)) return formatBatch(link, format);
@@ -239,9 +240,10 @@ export function formatLink(link: Link, format: (link: Link) => string): string |
 }
 
 function formatBatch({ batch }: BatchLink, format: (link: Link) => string): string {
-  const [first] = batch;
+  const links = batch.flatMap<Link>((link) => ungroup(link) ?? link);
+  const [first] = links;
   const example = first === undefined ? '' : format(first);
-  return `a batch of ${batch.length}${example === '' ? '' : `: ${example}`}`;
+  return `a batch of ${links.length}${example === '' ? '' : `: ${example}`}`;
 }
 
 /** Formats a group of writes like a batch; null for other values. */

@@ -75,6 +75,8 @@ const count = (of: 'promise' | 'accepted', count: number, servers = 3): EventBod
   return { event: 'count', of, ...round, count, servers };
 };
 const batchOfSeven: Link = { batch: Array(7).fill(hello), id: 'A-0123abcd-8' };
+const group = { update: 'a group of 2\na\nb', id: hello.id, request: '0123456789abc000-1-1' };
+const batchWithGroup: Link = { batch: [group, hello], id: 'A-0123abcd-8' };
 const promised = (lastAcceptedValue: Link | null): Promised => {
   const lastAcceptedId = lastAcceptedValue === null ? null : id(2, 'C');
   return { type: 'promise', ...round, lastAcceptedId, lastAcceptedValue };
@@ -126,6 +128,11 @@ const LINE_CASES: readonly (readonly [string, readonly EventBody[], readonly str
       '·   chosen   2.A  #3   2 of 3: ★ a batch of 7: "hello" is CHOSEN',
       '·   chosen   2.A  #3   2 of 3: ★ a lease release is CHOSEN',
     ],
+  ],
+  [
+    'a batch that holds a group',
+    [chosenEvent(round, batchWithGroup)],
+    ['·   chosen   2.A  #3   2 of 3: ★ a batch of 3: "a" is CHOSEN'],
   ],
   [
     'a prepare during a lease',
