@@ -148,10 +148,14 @@ test('if every node has another state, no quorum keeps running', async (t) => {
   );
 });
 
-for (const release of releasesWith('node')) {
-  test(`a node opens the files that release ${release} wrote`, async (t) => {
+const LONG_GROUP = ['plum'.repeat(60), 'pear'];
+for (const [release, folder, guests] of [
+  ...releasesWith('node').map((it) => [it, 'node', ['plum', 'pear']] as const),
+  ...releasesWith('groups').map((it) => [it, 'groups', [...LONG_GROUP, 'fig']] as const),
+]) {
+  test(`a node opens the files that release ${release} wrote (${folder})`, async (t) => {
     const { start, stateDirectory } = await prepareNodes(t, 'A');
-    copyTree(storedData(release, 'node'), stateDirectory);
+    copyTree(storedData(release, folder), stateDirectory);
     const machine: Machine<{ seats: string[] }, string, number> = {
       name: 'flight',
       initial: { seats: [] },
@@ -159,11 +163,11 @@ for (const release of releasesWith('node')) {
     };
     const node = await start('A', machine);
     const { revision } = node.readStale();
-    assert.deepEqual(await node.read(PATIENT), { seats: ['plum', 'pear'] });
-    await node.propose('fig', PATIENT);
+    assert.deepEqual(await node.read(PATIENT), { seats: guests });
+    await node.propose('kiwi', PATIENT);
     assert.ok(revision > 0 && node.readStale().revision > revision, 'the revision has not grown');
     await node.close();
     const dynamic = await start('A', machine, { dynamicMembers: true });
-    assert.deepEqual(await dynamic.read(PATIENT), { seats: ['plum', 'pear', 'fig'] });
+    assert.deepEqual(await dynamic.read(PATIENT), { seats: [...guests, 'kiwi'] });
   });
 }

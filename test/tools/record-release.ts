@@ -85,7 +85,8 @@ async function recordSmallServer(): Promise<void> {
   }
 }
 
-async function recordNode(): Promise<void> {
+/** Runs a node, and keeps its state. The commands of each turn are proposed together. */
+async function recordNode(name: string, turns: readonly (readonly string[])[]): Promise<void> {
   const stateDirectory = createTemporaryDirectory();
   const node = await startNode<{ seats: string[] }, string, number>({
     uid: 'A',
@@ -94,12 +95,12 @@ async function recordNode(): Promise<void> {
     machine: {
       name: 'flight',
       initial: { seats: [] },
-      apply: ({ seats }, name) => ({ state: { seats: [...seats, name] }, result: seats.length }),
+      apply: ({ seats }, guest) => ({ state: { seats: [...seats, guest] }, result: seats.length }),
     },
   });
-  for (const name of ['plum', 'pear']) await node.propose(name);
+  for (const guests of turns) await Promise.all(guests.map((guest) => node.propose(guest)));
   await node.close();
-  keepState(stateDirectory, 'node');
+  keepState(stateDirectory, name);
   removeTree(stateDirectory);
 }
 
@@ -108,7 +109,8 @@ await recordServers('journal', ['--journal'], VALUES);
 await recordServers('leaderless', ['--leaderless'], COMMANDS);
 await recordServers('store', ['--store', '--members'], [...COMMANDS, 'lock job alice 3600000']);
 await recordSmallServer();
-await recordNode();
+await recordNode('node', [['plum'], ['pear']]);
+await recordNode('groups', [['plum'.repeat(60), 'pear'], ['fig']]); // a long link gets a `copy`
 const runs = await run('test/tools/record-runs.ts');
 assert.equal(runs.code, 0, runs.stderr);
 writeFileSync(join(FOLDER, 'shared-runs.ndjson'), runs.stdout);
