@@ -26,6 +26,7 @@ import {
   unbatchLink,
 } from '../chain.ts';
 import type { Outcome } from '../layers/clients/session.ts';
+import type {} from './messages/messages.ts'; // declares the reply `answered`
 
 /** The maximum number of writes in a group. All their answers must fit into one reply. */
 export const MAX_GROUP_WRITES = 100;
