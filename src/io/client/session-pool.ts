@@ -71,9 +71,9 @@ export class SessionPool {
    * entry in the store's client table.
    */
   readonly #idleSessions: PooledSession[] = [];
-  readonly #sessions = new Set<PooledSession>();
+  /** The sessions that are sending, each with the number of reads or writes in its request. */
+  readonly #busySessions = new Map<PooledSession, number>();
   #usedSlots = 0;
-  #requestsInFlight = 0;
   #hasGivenUp = false;
   /** The writes that wait for a slot, oldest first. Each is told whether it has got one. */
   readonly #queuedWrites = new Set<(hasSlot: boolean) => void>();
@@ -103,7 +103,7 @@ export class SessionPool {
 
   /** The number of reads and writes that sessions are sending. */
   get requestsInFlight(): number {
-    return this.#requestsInFlight;
+    return [...this.#busySessions.values()].reduce((sum, size) => sum + size, 0);
   }
 
   /** Whether a session waits for the answer to this request. */
@@ -150,14 +150,14 @@ export class SessionPool {
   /** Stops all sessions. The promises of requests in flight never settle. */
   stop(): void {
     this.#hasGivenUp = true;
-    for (const { session } of this.#sessions) session.stop();
+    for (const { session } of this.#busySessions.keys()) session.stop();
   }
 
   /** Ends all requests as if their time were up, and sends no more writes. */
   giveUp(): void {
     this.#hasGivenUp = true;
     for (const finish of this.#queuedWrites) finish(false);
-    for (const { session } of this.#sessions) session.giveUp();
+    for (const { session } of this.#busySessions.keys()) session.giveUp();
   }
 
   /**
@@ -205,8 +205,8 @@ export class SessionPool {
 
   #sendWithSession(request: SessionRequest, limits: Limits): Promise<PoolResult> {
     const { timeoutMs, mayMove = true, signal, size = 1, isFirstAttempt = false } = limits;
-    this.#requestsInFlight += size;
     const pooled = this.#takeSession(this.getVoters());
+    this.#busySessions.set(pooled, size);
     pooled.requestId = null;
     return new Promise((resolve) => {
       const server = this.#pickServer(mayMove);
@@ -218,11 +218,10 @@ export class SessionPool {
         signal?.removeEventListener('abort', giveUp);
         for (const id of pooled.pendingIds) this.replyHandlers.delete(id);
         pooled.pendingIds.clear();
-        this.#requestsInFlight -= size;
+        this.#busySessions.delete(pooled);
         // The write may be retried. The session's next one would replace it in the client table.
         const isReusable = !isWrite(request) || !['unknown', 'refused'].includes(outcome.outcome);
         if (isReusable) this.#idleSessions.push(pooled);
-        else this.#sessions.delete(pooled);
         resolve({ requestId: pooled.requestId, ...outcome });
       });
     });
@@ -230,15 +229,9 @@ export class SessionPool {
 
   /** Returns an idle session or a new one. Drops sessions created for an outdated voter list. */
   #takeSession(uids: readonly Uid[]): PooledSession {
-    for (
-      let pooled = this.#idleSessions.pop();
-      pooled !== undefined;
-      pooled = this.#idleSessions.pop()
-    ) {
-      if (pooled.uids === uids) return pooled;
-      this.#sessions.delete(pooled);
-    }
-    return this.#createSession(uids);
+    let pooled = this.#idleSessions.pop();
+    while (pooled !== undefined && pooled.uids !== uids) pooled = this.#idleSessions.pop();
+    return pooled ?? this.#createSession(uids);
   }
 
   #createSession(uids: readonly Uid[]): PooledSession {
@@ -253,7 +246,6 @@ export class SessionPool {
       },
     });
     const pooled: PooledSession = { session, uids, pendingIds: new Set(), requestId: null };
-    this.#sessions.add(pooled);
     return pooled;
   }
 }
