@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { Agent } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import type { Limits, WriteRequest } from '../../../src/io/client/session-pool.ts';
 import { WriteGroups } from '../../../src/io/client/write-groups.ts';
 import { MAX_GROUP_WRITES } from '../../../src/store/groups.ts';
@@ -77,7 +78,8 @@ test('a write of a group with an unknown outcome takes effect once if it is retr
   const calls = [1, 10].map((by) =>
     a.propose(by, { signal: abort.signal }).catch((error) => error),
   );
-  setImmediate(() => abort.abort()); // after the group has left, and before any answer
+  await setImmediate();
+  abort.abort(); // after the group has left, and before any answer
   const [first, second] = await Promise.all(calls);
   assert.deepEqual([first.code, second.code], ['OUTCOME_UNKNOWN', 'OUTCOME_UNKNOWN']);
   await b.propose(10, { ...PATIENT, requestId: second.requestId });
@@ -118,13 +120,35 @@ test('a group has at most MAX_GROUP_WRITES writes', async () => {
   assert.deepEqual(sent, [`a group of 100${'\na'.repeat(100)}`, 'a']);
 });
 
+test('the commands of a group have at most 8,000 bytes together', async () => {
+  const value = 'a'.repeat(3_000);
+  const sent = await sendInOneTurn([write(value)], [write(value)], [write(value)]);
+  assert.deepEqual(sent, [`a group of 2\n${value}\n${value}`, value]);
+});
+
+test('a write that fits into no group leaves at once, unless it would overtake one', async () => {
+  const { groups, sent } = recordRequests();
+  const add = (value: string, fields = {}) => groups.add(write(value, fields), LIMITS);
+  const first = add('a', { isCreateOnly: true });
+  assert.deepEqual(sent, ['a']);
+  const second = add('b');
+  const between = setImmediate().then(() => add('d', { isCreateOnly: true })); // b has left, c has not
+  await Promise.all([first, second, between, add('c', { isCreateOnly: true })]);
+  assert.deepEqual(sent, ['a', 'b', 'c', 'd']);
+});
+
 /** Returns the values of the requests that carry these writes. */
 async function sendInOneTurn(...writes: [WriteRequest, Limits?][]): Promise<string[]> {
+  const { groups, sent } = recordRequests();
+  await Promise.all(writes.map(([request, limits = LIMITS]) => groups.add(request, limits)));
+  return sent;
+}
+
+function recordRequests() {
   const sent: string[] = [];
   const groups = new WriteGroups(async ({ value }) => {
     sent.push(value);
     return { outcome: 'not asked', lastWord: '', requestId: null };
   });
-  await Promise.all(writes.map(([request, limits = LIMITS]) => groups.add(request, limits)));
-  return sent;
+  return { groups, sent };
 }
