@@ -16,7 +16,6 @@ import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { removeTree } from '../../../src/io/cli/remove-tree.ts';
-import { readRecord } from '../../../src/programs/rescue/mixed-clusters.ts';
 import { copyTree } from '../../support/copy.ts';
 import { assertFails, COUNTER, PATIENT, prepareNodes, statusOf } from '../../support/nodes.ts';
 import { NEEDS_SIGNALS } from '../../support/platform.ts';
@@ -25,12 +24,12 @@ import {
   type Cluster,
   client,
   freePort,
+  joinServer,
   Program,
   prepareCluster,
   run,
   type Server,
   startCluster,
-  startJoiningServer,
   startProgram,
   temporaryDirectory,
 } from '../../support/processes.ts';
@@ -248,8 +247,10 @@ test('a backup is a copy even if only changed files are put back, as by rsync', 
   assertPrints(await client(cluster, 'B', 'old'), /answered by/);
   await b.kill();
   const backup = filesOf(cluster, 'B').map((name) => [name, describe(name)] as const);
+  const oldStamp = cluster.stampOf('B');
   await b.start();
   assertPrints(await client(cluster, 'B', 'new'), /answered by/);
+  await b.waitFor('a new stamp', () => ![null, oldStamp].includes(cluster.stampOf('B')));
   await cluster.kill();
   for (const [name, old] of backup.filter(([name]) => existsSync(pathOf(name)))) {
     if (!isDeepStrictEqual(describe(name), old)) writeFileSync(pathOf(name), old[0]);
@@ -262,7 +263,7 @@ test('after a chmod under running servers, two of three can restart', async (t) 
   const cluster = await startCluster(t);
   const hasOwnStamp = (uid: string) => {
     const { ctimeNs } = statSync(join(cluster.stateDirectory, `${uid}.stamp`), { bigint: true });
-    return readRecord(cluster.stateDirectory, uid)?.stamp === `${ctimeNs}`;
+    return cluster.stampOf(uid) === `${ctimeNs}`;
   };
   assertPrints(await client(cluster, 'A', 'first'), /answered by/);
   for (const uid of cluster.uids) chmodSync(join(cluster.stateDirectory, `${uid}.stamp`), 0o600);
@@ -276,8 +277,7 @@ test('a copy that has missed a change of members asks the new voters', NEEDS_SIG
   const cluster = await startCluster(t, { flags: ['--members'] });
   const [, b, c] = cluster.servers as [Server, Server, Server];
   await c.kill();
-  const { program: d } = await startJoiningServer(t, cluster, 'D');
-  await d.waitForOutput(/listens on/);
+  const { program: d } = await joinServer(t, cluster, 'D');
   assertPrints(await client(cluster, 'A', '--replace', 'B=D'), /^done/);
   await b.kill();
   backUp(t, cluster, 'C')();

@@ -9,18 +9,14 @@ import { removeTree } from '../../../src/io/cli/remove-tree.ts';
 import {
   assertPrints,
   assertRefused,
-  type Cluster,
   client,
   type Exit,
   freePort,
+  joinServer,
   Program,
   startCluster,
   startJoiningServer,
 } from '../../support/processes.ts';
-
-function waitUntilJoined(cluster: Cluster, { program }: { program: Program }): Promise<unknown> {
-  return cluster.waitFor('the new server to join', () => program.stdout.includes('listens on'));
-}
 
 const DONE = /^done as of instance [0-9]+, and a quorum/;
 
@@ -28,8 +24,7 @@ test('--replace swaps a lost server C for a new server C2 in one step', async (t
   const cluster = await startCluster(t, { flags: ['--members', '--store'] });
   assertPrints(await client(cluster, 'A', 'add visits 1'), /^"1", chosen/);
   await cluster.server('C').kill();
-  const replacement = await startJoiningServer(t, cluster, 'C2', '--store');
-  await waitUntilJoined(cluster, replacement);
+  const replacement = await joinServer(t, cluster, 'C2', '--store');
   assertPrints(await client(cluster, 'A', '--replace', 'C=C2'), DONE);
   assertPrints(
     await client(cluster, 'A', '--members'),
@@ -67,8 +62,7 @@ test('--replace swaps a lost server C for a new server C2 in one step', async (t
 
 test('a passive server learns chosen values, but cannot be made a voting member', async (t) => {
   const cluster = await startCluster(t, { uids: ['A'], flags: ['--members'] });
-  const passive = await startJoiningServer(t, cluster, 'P', '--passive');
-  await waitUntilJoined(cluster, passive);
+  const passive = await joinServer(t, cluster, 'P', '--passive');
   assertPrints(await client(cluster, 'A', 'hello'), /^chosen in instance [0-9]+/);
   assertPrints(await client(cluster, 'A', '--members'), /\n {2}P {5}passive/);
   assertRefused(
@@ -150,8 +144,7 @@ test('a server with a wrong key or no key cannot join', async (t) => {
     await client(cluster, 'A', '--members', ...key),
     /members\n {2}A .*\n {2}B .*\n {2}C .*\n$/,
   );
-  const last = await startJoiningServer(t, cluster, 'D', ...key);
-  await waitUntilJoined(cluster, last);
+  const last = await joinServer(t, cluster, 'D', ...key);
   last.program.signal('SIGKILL'); // before its directory is removed
   await last.program.exited;
 });

@@ -7,17 +7,16 @@ import type { TraceEvent } from '../../../src/trace/events.ts';
 import {
   assertPrints,
   client,
+  joinServer,
   Program,
   startCluster,
-  startJoiningServer,
 } from '../../support/processes.ts';
 
 test('a cluster keeps working after a join, the removal of its master, and a crash', async (t) => {
   const flags = ['--store', '--members'];
   const cluster = await startCluster(t, { master: true, flags });
   assertPrints(await client(cluster, 'A', 'add visits 1'), /^"1", chosen/);
-  const joiner = await startJoiningServer(t, cluster, 'D', '--master', '--store');
-  await cluster.waitFor('D to be a member', () => joiner.program.stdout.includes('listens on'));
+  const joiner = await joinServer(t, cluster, 'D', '--master', '--store');
   assertPrints(
     await client(cluster, 'B', '--add', 'D'),
     /^done as of instance [0-9]+, and a quorum/,

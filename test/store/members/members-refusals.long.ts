@@ -8,6 +8,7 @@ import {
   assertPrints,
   assertRefused,
   client,
+  joinServer,
   run,
   startCluster,
   startJoiningServer,
@@ -43,9 +44,7 @@ test('invalid membership changes are refused with a reason, and change nothing',
 
 test('a server that lost its disk can join again only if never a voter', async (t) => {
   const cluster = await startCluster(t, { flags: ['--members'] });
-  const first = await startJoiningServer(t, cluster, 'D');
-  const listens = ({ program }: typeof first) => program.stdout.includes('listens on');
-  await cluster.waitFor('D to join', () => listens(first));
+  const first = await joinServer(t, cluster, 'D');
   const joinWithEmptyDisk = async () => {
     for (const extension of ['json', 'mark']) {
       removeTree(join(cluster.stateDirectory, `D.${extension}`));
@@ -54,8 +53,9 @@ test('a server that lost its disk can join again only if never a voter', async (
   };
   first.program.signal('SIGKILL');
   await first.program.exited;
+  const oldStamp = cluster.stampOf('D');
   const second = await joinWithEmptyDisk();
-  await cluster.waitFor('D to join again', () => listens(second));
+  await cluster.waitFor('D to join again', () => ![null, oldStamp].includes(cluster.stampOf('D')));
   assertPrints(
     await client(cluster, 'B', '--add', 'D'),
     /^done as of instance [0-9]+, and a quorum/,
