@@ -7,6 +7,7 @@ import {
   isIntegerBetween,
   isListOf,
   isObjectOf,
+  isObjectWithAtLeast,
   isRecord,
   isRecordByUid,
   isStringMatching,
@@ -162,6 +163,7 @@ export const STATE_SCHEMA = {
   acceptedId: orNull(isLargeProposalId),
   acceptedValue: orNull(isLink),
   saves: orMissing(isSaveCounts),
+  storageIds: orMissing(isObjectWithAtLeast({ id: isShortText })),
 };
 
 /** Returns why a field of a state is invalid, or null. Relations between fields are not checked. */

@@ -10,13 +10,12 @@ import {
   type SettingProblem,
   settingProblemOf,
 } from '../io/cli/failure.ts';
-import { describeRepair, describeResolvedConflict } from '../io/disk/changed-files.ts';
 import type { StateFile } from '../io/disk/state-directory.ts';
 import type { ReplicaOptions } from '../io/host/host.ts';
+import { canShortenWait, isQuorumEnough, type Wait } from '../io/host/wait.ts';
 import type { ServerWarning } from '../io/host/warnings.ts';
 import type { Outcome } from '../layers/clients/session.ts';
 import { WrongStorageError } from '../layers/lost-disk/storage-ids.ts';
-import type { Doubt } from '../layers/lost-disk/vouching.ts';
 import { foundersOf } from '../messages.ts';
 import { MissingStateError } from '../state.ts';
 import { formatList } from '../trace/printable.ts';
@@ -57,6 +56,10 @@ const OPTION_ADVICE: Readonly<Record<SettingProblem, readonly [NodeErrorCode, st
   'cluster not new': [
     'INVALID_OPTIONS',
     'the option newCluster is only for the first start: omit it',
+  ],
+  'not moved': [
+    'INVALID_OPTIONS',
+    'the option moved is only for the first start from a copy: omit it',
   ],
 };
 
@@ -102,17 +105,14 @@ export function explainState(error: unknown, file: StateFile, options: AdviceOpt
   if (error instanceof NewerVersionError) return explain('STORAGE');
   const stored = file.isIntact && !options.hasMembers ? file.peek?.() : null;
   if (isRecord(stored) && 'membership' in stored) return needsDynamicMembers(options.uid);
-  const otherDirectory = 'To begin a new cluster, give all nodes a new stateDirectory';
   if (error instanceof OtherClusterError) {
-    const keepData = `To keep the data, list exactly ${error.members} in the option cluster`;
-    const wasWrong = 'If only this node had a wrong cluster, give it alone a new stateDirectory';
-    return explain('OTHER_MACHINE', keepData, wasWrong, otherDirectory);
+    return explain('OTHER_MACHINE', `List exactly ${error.members} in the option cluster`);
   }
-  const keepFiles = 'To keep the data, open it only with the program and options that wrote it';
-  if (error instanceof FatalStateError) return explain('OTHER_MACHINE', keepFiles, otherDirectory);
+  const keepFiles = 'Open it only with the program and options that wrote it';
+  if (error instanceof FatalStateError) return explain('OTHER_MACHINE', keepFiles);
   if (file.isIntact) {
     const writer = 'Its checksum is valid, so another node, kind of server or version wrote it';
-    return explain('OTHER_MACHINE', writer, keepFiles, otherDirectory);
+    return explain('OTHER_MACHINE', writer, keepFiles);
   }
   if (error instanceof MissingStateError) {
     const keepData = 'To keep the data, move the file back, but never an older copy of it';
@@ -128,7 +128,8 @@ export function explainStorageIds(error: unknown, path: string, options: AdviceO
     return explainFailure(error, options);
   }
   const why = `the file of storage ids ${path} cannot be used: ${describeError(error)}`;
-  const advice = 'Undo any change that you have made to the file, or set it aside: it has a copy';
+  const advice =
+    'Undo any change that you have made to the file, or set it aside: the state has the ids';
   const message = error instanceof NewerVersionError ? why : `${why}. ${advice}`;
   return new NodeError('STORAGE', message, { cause: error });
 }
@@ -153,13 +154,17 @@ export function describeMissingVote(uid: Uid, peers: readonly Uid[]): string {
   return `node ${uid} has no vote until ${formatList(peers)} can vouch for its state`;
 }
 
-function explainWait(doubt: Doubt, peers: readonly Uid[], { uid }: AdviceOptions): NodeError {
-  const override =
-    doubt === 'new'
-      ? `If ${uid} has never voted, newCluster: true`
-      : 'If its files are the latest, and no backup, moved: true';
-  const advice = `Start all nodes, with the same option cluster. ${override} lets it wait only for a quorum`;
-  return new NodeError('UNAVAILABLE', `${describeMissingVote(uid, peers)}. ${advice}`);
+function explainWait({ doubt, peers }: Wait, options: AdviceOptions): NodeError {
+  const { uid } = options;
+  const advice = ['Start all nodes, with the same option cluster'];
+  if (canShortenWait(options, doubt) && !isQuorumEnough(options, doubt)) {
+    const override =
+      doubt === 'new'
+        ? `If ${uid} has never voted, newCluster: true`
+        : 'If its files are the latest, and no backup, moved: true';
+    advice.push(`${override} lets it wait only for a quorum`);
+  }
+  return new NodeError('UNAVAILABLE', [describeMissingVote(uid, peers), ...advice].join('. '));
 }
 
 /** Says how to replace a node whose state is lost. */
@@ -277,7 +282,7 @@ export function explainWarning(warning: ServerWarning, options: AdviceOptions): 
           `voted with two different states. ${ADVICE_FOR_TWO_STATES}`,
       );
     case 'still waiting':
-      return explainWait(warning.doubt, warning.peers, options);
+      return explainWait(warning, options);
     case 'rejoins':
       return new NodeError('STATE_LOST', `node ${uid} rejoins, because ${warning.why}`);
     case 'keeps rejecting':
@@ -293,10 +298,6 @@ export function explainWarning(warning: ServerWarning, options: AdviceOptions): 
           `${warning.renewalMs} ms: for slow disks, distant nodes or a busy event loop, start ` +
           `each node with leaseMs: ${warning.advisedMs}`,
       );
-    case 'conflict resolved':
-      return new NodeError('STORAGE', describeResolvedConflict(warning.path, warning.renamedTo));
-    case 'repaired':
-      return new NodeError('STORAGE', describeRepair(warning.path));
     case 'rejoin stuck':
       return new NodeError(
         'STATE_LOST',

@@ -128,10 +128,10 @@ export class NodeHost implements Host {
     return new JournalFile(stateDirectory, this.uid);
   }
 
-  async findMembers(file: StateFile, socket: UdpMessenger): Promise<ClusterMembers | null> {
+  async findMembers(stored: unknown, socket: UdpMessenger): Promise<ClusterMembers | null> {
     if (!this.options.hasMembers) return null;
     const { fitsCluster = () => true } = this.#owner;
-    const members = await findMembers(file, this.options, fitsCluster);
+    const members = await findMembers(stored, this.options, fitsCluster);
     socket.setAddresses(members.cluster);
     return members;
   }
@@ -162,7 +162,7 @@ export class NodeHost implements Host {
   onWarning(warning: ServerWarning): void {
     const explained = explainWarning(warning, this.options);
     if (explained === null) return;
-    const explainsNoTimeout = ['repaired', 'conflict resolved', 'still waiting', 'rejoins'];
+    const explainsNoTimeout = ['still waiting', 'rejoins'];
     if (explainsNoTimeout.includes(warning.kind)) this.warnOfProgram(explained);
     else this.warn(explained);
   }

@@ -1,12 +1,11 @@
 /** Finds the place of a starting node in a cluster whose members can change. */
 import { describeError } from '../io/cli/failure.ts';
-import { findFounders, type JoinProblem, joinCluster } from '../io/client/join.ts';
+import { findFounders, findVoters, type JoinProblem, joinCluster } from '../io/client/join.ts';
 import { addressOf } from '../io/cluster.ts';
-import type { StateFile } from '../io/disk/state-directory.ts';
 import type { ClusterMembers } from '../io/host/host.ts';
 import { isRecord } from '../validation/shapes.ts';
 import { NodeError } from './layers/api.ts';
-import { adviceForLostState, explainState, explainUnconfirmed } from './node-errors.ts';
+import { adviceForLostState, explainUnconfirmed } from './node-errors.ts';
 import type { ParsedNodeOptions } from './node-options.ts';
 
 /**
@@ -14,29 +13,20 @@ import type { ParsedNodeOptions } from './node-options.ts';
  * joins. `fitsCluster` tests whether a cluster with this name has the node's machine.
  */
 export async function findMembers(
-  file: StateFile,
+  stored: unknown,
   options: ParsedNodeOptions,
   fitsCluster: (name: string) => boolean,
 ): Promise<ClusterMembers> {
   const { cluster, joins } = options;
-  const stored = loadState(file, options);
+  if (isRecord(stored) && stored['votesFrom'] === null) {
+    const advice = 'let it finish before you give any node the option dynamicMembers';
+    throw new NodeError('STATE_LOST', `node ${options.uid} is still rejoining: ${advice}`);
+  }
   const members =
     joins && stored === null
       ? await join(options, fitsCluster)
-      : { founders: findFounders(stored, cluster, joins), cluster };
-  return { ...members, ...checksFor(options) };
-}
-
-function loadState(file: StateFile, options: ParsedNodeOptions): unknown {
-  let stored: unknown;
-  try {
-    stored = file.load();
-  } catch (error) {
-    throw explainState(error, file, options);
-  }
-  if (!isRecord(stored) || stored['votesFrom'] !== null) return stored;
-  const advice = 'let it finish before you give any node the option dynamicMembers';
-  throw new NodeError('STATE_LOST', `node ${options.uid} is still rejoining: ${advice}`);
+      : { founders: findFounders(stored, cluster), cluster };
+  return { ...members, ...checksFor(options), findVoters };
 }
 
 /** Returns the checks that need the user's word, because no known peer can be trusted. */

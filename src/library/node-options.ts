@@ -68,7 +68,6 @@ export function parseNodeOptions(options: unknown): ParsedNodeOptions {
       isNewCluster: parseFlag(options, 'newCluster'),
       isMoved: parseFlag(options, 'moved'),
       hasExternalLock: parseFlag(options, 'externalLock'),
-      sharesDirectory: false,
       protection: { key: parseKey(options['key']), trustsNetwork: false },
       faults: NO_FAULTS,
       leaseMs: parseLease(options['leaseMs']),

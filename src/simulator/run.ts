@@ -153,6 +153,7 @@ class Run {
       skippedSaveSteps: variant.skippedSaveSteps ?? [],
       hasJournals: journal,
       isUnfounded: schedule.isUnfounded === true,
+      sharesDirectory: schedule.sharesDirectory === true,
       trace: (event) => {
         this.#observe(event);
         onEvent(event, this.#world);

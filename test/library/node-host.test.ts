@@ -223,7 +223,7 @@ suite('NodeHost.start rejects, and leaves nothing open,', () => {
     fs.rmdirSync(directory);
     fs.writeFileSync(directory, '');
   };
-  const lose = (directory: string) => fs.unlinkSync(saveJournal(directory, {}));
+  const lose = write('A.mark', ''); // an earlier release has saved a state here
   const cases: readonly (readonly [string, (path: string) => void, NodeErrorCode, RegExp])[] = [
     ['its directory is a file', replaceByFile, 'STORAGE', /another stateDirectory$/],
     ['its journal is corrupt', corrupt, 'STORAGE', /A\.journal cannot be used.*undo any change/],
@@ -238,13 +238,13 @@ suite('NodeHost.start rejects, and leaves nothing open,', () => {
       'its state has no log',
       withFields({ instanceNumber: 2 }),
       'OTHER_MACHINE',
-      /has no log.*To keep the data.*new cluster/,
+      /has no log.*Open it only with/,
     ],
     [
       'its state is leaderless',
       withFields({ kept: { instances: {} } }),
       'OTHER_MACHINE',
-      /kind.*To keep the data.*new cluster/,
+      /kind.*Open it only with/,
     ],
   ];
   for (const [title, spoil, code, pattern] of cases) {

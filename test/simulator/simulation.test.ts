@@ -182,7 +182,7 @@ test('formatAction turns the actions of a simulation into valid story commands',
     'switch',
     'spoil',
     'wipe disk',
-    'lose file',
+    'lose ids',
   ];
   // These faults use client names that stories do not accept.
   const faults = FAULTS.filter((fault) => !['crowds', 'rushes', 'storms'].includes(fault));

@@ -243,13 +243,11 @@ test('npm run rescue prints the keys, or writes the states of a new cluster', as
   const state = readStateOnDisk(join(directory, 'new'), 'D') as ServerState;
   assert.equal(read(startServer(state), 'get color'), 'dark blue');
   const secondRun = await rescue(...targetArgs);
-  assert.match(secondRun.stderr, /A2\.journal already exists: choose another --state-dir\n$/);
+  assert.match(secondRun.stderr, /A2\.\* already exists: choose another --state-dir\n$/);
   assert.equal(secondRun.code, 1);
 
   const journal = join(directory, 'old', 'A.journal');
   copyFileSync(journal, `${journal}.conflict`);
-  assert.equal((await rescue('--export')).code, 0);
-  writeFileSync(`${journal}.conflict`, '');
   const refused = await rescue('--export');
   assert.deepEqual([refused.code, refused.stdout], [1, '']);
   assert.match(refused.stderr, /A\.journal\.conflict\. Copy each .* all other surviving servers/);

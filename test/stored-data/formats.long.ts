@@ -1,7 +1,7 @@
 /** This release reads what releases have written, and recognises data from a newer one. */
 
 import assert from 'node:assert/strict';
-import { readFileSync, unlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { crc32 } from 'node:zlib';
@@ -11,10 +11,7 @@ import { readClusterFile } from '../../src/io/cluster-file.ts';
 import { JournalFile } from '../../src/io/disk/journal-file.ts';
 import { JsonStateFile } from '../../src/io/disk/json-state-file.ts';
 import type { StateFile } from '../../src/io/disk/state-directory.ts';
-import { StorageIdFile } from '../../src/io/disk/storage-id-file.ts';
-import { findRecord } from '../../src/layers/lost-disk/id-record.ts';
-import { SaveCounts } from '../../src/layers/lost-disk/save-counts.ts';
-import { StorageIdCheck } from '../../src/layers/lost-disk/storage-ids.ts';
+import { readIdRecord } from '../../src/io/disk/storage-id-file.ts';
 import { SmallStateFile } from '../../src/programs/small-server/state-file.ts';
 import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
 import { PlainReplica } from '../../src/simulator/world/replicas.ts';
@@ -126,25 +123,17 @@ suite('From an earlier release, this version reads', () => {
     ['1.3/leaderless', LeaderlessReplica],
     ['1.22/leaderless', LeaderlessReplica],
     ['1.22/store', membersReplica(true, false, 4)],
+    ['2.0/store', membersReplica(true, false, 4)],
   ] as const) {
     test(`the keys and storage ids in ${name}`, (t) => {
       const directory = copyFixture(t, name);
       const { id, peers } = JSON.parse(readFileSync(join(directory, 'A.ids'), 'utf8'));
-      for (const _ of ['the first time', 'from the copy that this version has made']) {
+      for (const _ of ['the first time', 'after it was saved by this version']) {
         const server = startAndStop(new JournalFile(directory, 'A'), Replica);
         assert.deepEqual(readKeys(server, 'a key', 'n'), ['ein Wort mit ü', '7']);
-        const idFile = new StorageIdFile(directory, 'A');
-        const found = findRecord(idFile, Math.random);
-        const claim = new StorageIdCheck(
-          server.replica,
-          idFile,
-          new SaveCounts('A'),
-          found,
-        ).claim();
-        const voters = Object.entries(peers).filter(([uid]) => server.replica.uids.includes(uid));
-        assert.deepEqual([claim.id, claim.peers], [id, Object.fromEntries(voters)]);
-        unlinkSync(idFile.path);
       }
+      const record = readIdRecord(directory, 'A');
+      assert.deepEqual([record?.id, record?.peers, record?.isOriginal], [id, peers, false]);
     });
   }
 

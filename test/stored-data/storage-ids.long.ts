@@ -52,7 +52,7 @@ test('an adopted placeholder is the id until the state is lost (1.4)', async (t)
   const cluster = await prepareFrom(t, '1.4/adopted-placeholder', 'AB');
   await assertAllWrite(cluster);
   await cluster.server('A').start();
-  for (const ending of ['json', 'mark']) unlinkSync(join(cluster.stateDirectory, `B.${ending}`));
+  unlinkSync(join(cluster.stateDirectory, 'B.json'));
   assert.equal((await run('server.ts', ...cluster.server('B').commandLine())).code, 1);
 });
 

@@ -44,7 +44,7 @@ export async function prepareNodes(t: TestContext, uids = 'ABC') {
   ): Promise<RunningNode<State, Command, Result>> => {
     const directory = options.stateDirectory ?? stateDirectory;
     const hasFiles = () =>
-      ['stamp', 'journal'].some((end) => existsSync(join(directory, `${uid}.${end}`)));
+      ['ids', 'journal'].some((end) => existsSync(join(directory, `${uid}.${end}`)));
     const newCluster = !startedUids.has(uid) && !options.rejoin && !options.join && !hasFiles();
     const defaults = { uid, cluster, stateDirectory, machine, newCluster, onWarning: () => {} };
     const node = await startNode({ ...defaults, ...options });

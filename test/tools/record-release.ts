@@ -17,7 +17,7 @@ import { Cluster, client, Program, run } from '../support/processes.ts';
 import { readSourceFile } from '../support/sources.ts';
 import { storedData } from '../support/stored-data.ts';
 
-const STATE_FILE = /\.(?:ids|journal|json|mark)$/;
+const STATE_FILE = /\.(?:ids|journal|json)$/;
 const VALUES = ['hello', 'grüße'];
 const COMMANDS = [
   'set "a key" "ein Wort mit ü"',

@@ -26,7 +26,8 @@ export type SettingProblem =
   | 'unusable directory'
   | 'files in use'
   | 'no lock'
-  | 'cluster not new';
+  | 'cluster not new'
+  | 'not moved';
 
 const FLAG_ADVICE: Readonly<Record<SettingProblem, string>> = {
   'wildcard address': "write this machine's address here, and give the wildcard with --listen",
@@ -41,6 +42,7 @@ const FLAG_ADVICE: Readonly<Record<SettingProblem, string>> = {
     'make sure by other means, such as flock, that no second server uses them, ' +
     'and pass --external-lock',
   'cluster not new': '--new-cluster is only for the first start: omit it',
+  'not moved': '--moved is only for the first start from a copy: omit it',
 };
 
 interface FailureOptions extends ErrorOptions {

@@ -5,8 +5,9 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Outcome } from '../../layers/clients/session.ts';
 import { newNameFor } from '../../layers/lost-disk/new-name.ts';
 import { foundersOf } from '../../messages.ts';
-import { type MembersReply, NO_CHANGE } from '../../store/messages/messages.ts';
-import { isRecord } from '../../validation/shapes.ts';
+import { votersOf } from '../../store/messages/members-link.ts';
+import { isRoster, type MembersReply, NO_CHANGE } from '../../store/messages/messages.ts';
+import { ANY_UID, isListOf, isRecord, isUid } from '../../validation/shapes.ts';
 import { type Address, addressesOf, type Cluster, formatAddress } from '../cluster.ts';
 import type { ClusterMembers } from '../host/host.ts';
 import { createEnvelope } from '../udp/encrypted-envelope.ts';
@@ -73,14 +74,18 @@ export async function joinCluster(joiner: Joiner): Promise<ClusterMembers> {
 }
 
 /**
- * Returns the founders of a server that does not have to join. Once it has joined, or has saved a
- * change, its configuration may list other servers, so the founders come from its `stored` state.
+ * Returns the founders of a server that does not have to join. Its configuration may list later
+ * members, even if the server has missed their addition, so its `stored` state decides.
  */
-export function findFounders(stored: unknown, cluster: Cluster, hasJoined: boolean): Uid[] {
-  if (!isRecord(stored) || !(hasJoined || isRecord(stored['membership']))) {
-    return [...cluster.keys()];
-  }
-  return Array.isArray(stored['members']) ? stored['members'] : [];
+export function findFounders(stored: unknown, cluster: Cluster): Uid[] {
+  const members = isRecord(stored) ? stored['members'] : null;
+  return isListOf(isUid)(members, ANY_UID) ? [...members] : [...cluster.keys()];
+}
+
+/** Returns the voters in a `stored` state, or null if it has had no change of members. */
+export function findVoters(stored: unknown): readonly Uid[] | null {
+  const { members } = Object(Object(stored).membership);
+  return isRoster(members, ANY_UID) ? votersOf(members) : null;
 }
 
 async function fetchMembers(client: AsyncClient, joiner: Joiner) {

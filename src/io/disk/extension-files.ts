@@ -1,9 +1,6 @@
 /**
  * What a plain server must know of the files that its extensions write: enough to refuse them, and
  * to name the flag that reads them.
- *
- * With `--journal`, the state is in `<uid>.journal`, and `<uid>.json` is a *stub* that points to
- * it. If that file were missing, a server that knows no journals would start with no promises.
  */
 import * as fs from 'node:fs';
 import { join } from 'node:path';
@@ -18,6 +15,12 @@ export const STATE_FILE_ENDINGS = ['journal', 'json'];
 /** Returns the paths at which server `uid` may have a state, in any format. */
 export function statePathsOf(directory: string, uid: Uid): string[] {
   return STATE_FILE_ENDINGS.map((ending) => join(directory, `${uid}.${ending}`));
+}
+
+/** Tests whether server `uid` has left any file in this directory. */
+export function hasFiles(directory: string, uid: Uid): boolean {
+  const others = ['ids', 'mark'].map((ending) => join(directory, `${uid}.${ending}`));
+  return [...statePathsOf(directory, uid), ...others].some(fs.existsSync);
 }
 
 function journalPathOf(directory: string, uid: Uid): string {
@@ -38,12 +41,7 @@ export function checkNotReplaced(directory: StateDirectory, uid: Uid): void {
   throw new FatalStateError(`${path} has replaced the state file: ${advice}`);
 }
 
-/** Encodes the stub. Its `uid` is invalid, so that no program takes it for a state. */
-export function stubOf(uid: Uid): Buffer {
-  const stub = { uid: `${uid} of a newer version`, see: `${uid}.journal` };
-  return Buffer.from(`${JSON.stringify(stub)}\n`);
-}
-
+/** Tests for a *stub*: the JSON file that releases up to 2.0 left beside a journal. */
 export function isStub(parsed: object): boolean {
   return 'see' in parsed;
 }

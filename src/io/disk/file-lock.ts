@@ -54,7 +54,7 @@ interface Lock {
  */
 export async function lockFiles(path: string, uid: Uid, hasExternalLock = false): Promise<Lock> {
   // While the directory is open, no other can get its inode, even if it is removed.
-  const directory = new StateDirectory(path, uid, fs, process.platform);
+  const directory = new StateDirectory(path, fs, process.platform);
   const files = `the files of ${uid} in ${resolve(path)}`;
   try {
     const lock = await acquire(path, uid);

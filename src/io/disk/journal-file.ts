@@ -11,26 +11,25 @@
  * a journal with `cat`, or with `npm run journal -- FILE`.
  *
  * A server can migrate from a JSON state file to a journal, but not back. The server loads the JSON
- * file. Its first save creates the journal, and then replaces the JSON file with a stub that points
- * to the journal. If the server is killed in between, both exist and the journal wins; the next run
- * writes the stub before it answers any message. So the outdated JSON state is never loaded again,
- * even if the journal is deleted. A journal in an earlier format is replaced as in a compaction.
+ * file. Its first save creates the journal, and then removes the JSON file. If the server is killed
+ * in between, both exist and the journal wins; the next run removes the JSON file before it answers
+ * any message. A journal in an earlier format is replaced as in a compaction.
  */
 
 import * as nodeFs from 'node:fs';
 import { join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
-import { type ServerState, stateAfterDiskLoss } from '../../state.ts';
+import type { ServerState } from '../../state.ts';
 import { Journal, type JournalPiece } from '../../store/journal/journal.ts';
 import {
+  concatBytes,
   FILLER,
   filler,
   JournalGapError,
   type ReadChunk,
 } from '../../store/journal/journal-lines.ts';
-import type { GuardedFile } from './changed-files.ts';
 import { chunkReader } from './file-chunks.ts';
-import { journalFormat } from './journal-format.ts';
+import { readJournalOutline } from './journal-outline.ts';
 import { JsonStateFile } from './json-state-file.ts';
 import { createInodeCheck, type InodeCheck, OwnFile } from './own-files.ts';
 import { readStateOnDisk } from './read-state.ts';
@@ -53,7 +52,7 @@ export class JournalFile implements StateFile {
   readonly #uid: Uid;
   readonly #fs: FileSystem;
   readonly #directory: StateDirectory;
-  readonly #ownFile: OwnFile<ServerState>;
+  readonly #ownFile: OwnFile;
   readonly #jsonFile: JsonStateFile;
   readonly #journal: Journal;
   readonly #fillerBytes: number;
@@ -70,8 +69,8 @@ export class JournalFile implements StateFile {
   #newFileSyncedEnd = 0;
   #isMigrating = false;
   isIntact = false;
-  /** True once no JSON state file is left to replace. */
-  #isJsonFileReplaced = false;
+  /** True once no JSON state file is left to remove. */
+  #isJsonFileRemoved = false;
 
   /**
    * Prepares the journal of server `uid` in `directory`. `limits` set the journal size that
@@ -88,10 +87,10 @@ export class JournalFile implements StateFile {
     this.path = join(directory, `${uid}.journal`);
     this.#uid = uid;
     this.#fs = fs;
-    this.#ownFile = new OwnFile(this.path, fs, journalFormat(uid, fs));
+    this.#ownFile = new OwnFile(this.path, fs);
     this.#jsonFile = new JsonStateFile(directory, uid, fs, platform);
     try {
-      this.#directory = new StateDirectory(directory, uid, fs, platform);
+      this.#directory = new StateDirectory(directory, fs, platform);
     } catch (error) {
       this.#jsonFile.close();
       throw error;
@@ -109,7 +108,7 @@ export class JournalFile implements StateFile {
   /**
    * Returns the last saved state, or null if there is none. Erases a torn last line and fsyncs,
    * so a later power cut cannot bring back an older state. Throws an `Error` if the journal is
-   * damaged, or is missing although it once existed, and a `Failure` for an I/O error.
+   * damaged, and a `Failure` for an I/O error.
    */
   load(): unknown {
     const loaded = withFileErrors(this.path, 'read', () => {
@@ -129,15 +128,13 @@ export class JournalFile implements StateFile {
     withFileErrors(this.path, 'updated', () => {
       const file = this.#openJournal();
       this.#linesEnd = soundBytes;
-      // The previous run may have been killed before it synced the data or the rename, or before it
-      // created the marker. So repeat those steps.
+      // The previous run may have been killed before it synced the data or the rename.
       this.#rewriteEnd(file, this.#journal.lastLoadedLine);
       this.#rememberLastLine(this.#journal.lastLoadedLine);
       this.#fs.fdatasyncSync(file);
       this.#directory.sync();
-      this.#directory.createMarkerFile();
     });
-    this.#ownFile.saved = state as ServerState;
+    this.#ownFile.encodeSaved = () => encodeJournal(state as ServerState);
     return state;
   }
 
@@ -146,37 +143,22 @@ export class JournalFile implements StateFile {
    * the server must stop, and must not retry the save.
    */
   save(state: ServerState): void {
-    this.#directory.save(this.#ownFile, state, () => {
+    this.#directory.save(this.#ownFile, encodeJournal.bind(null, state), () => {
       const { line, piece } = this.#journal.save(state);
-      if (this.#file === null) this.#jsonFile.checkUnchanged();
-      if (line === null || this.#append(line)) {
-        if (piece !== null) this.#writePiece(piece);
-      } else {
-        // An append cannot repair a file that another program has changed. A new journal can.
-        this.#directory.checkMayReplace(this.#ownFile);
-        this.#writePiece(this.#journal.rewrite());
-      }
-      this.#replaceJsonFile();
+      if (this.#file === null) this.#jsonFile.check();
+      if (line !== null && !this.#append(line)) this.#directory.keepOwnAndStop(this.#ownFile);
+      if (piece !== null) this.#writePiece(piece);
+      this.#removeJsonFile();
     });
   }
 
-  repair(): void {
-    if (this.#file === null) return this.#jsonFile.repair();
-    this.#directory.repair(this.#ownFile, () => this.#writePiece(this.#journal.rewrite()));
+  check(): void {
+    if (this.#file === null) this.#jsonFile.check();
+    else this.#directory.check(this.#ownFile);
   }
 
-  get guardedFiles(): readonly GuardedFile[] {
-    return [this.#ownFile, ...this.#jsonFile.guardedFiles];
-  }
-
-  reportRepairsTo(onRepair: (path: string) => void): void {
-    this.#directory.onRepair = onRepair;
-    this.#jsonFile.reportRepairsTo(onRepair);
-  }
-
-  identifyDirectoryBy(hasOwnId: () => boolean): void {
-    this.#directory.hasOwnId = hasOwnId;
-    this.#jsonFile.identifyDirectoryBy(hasOwnId);
+  peekAt(uid: Uid): unknown {
+    return readJournalOutline(this.#directory.path, uid) ?? this.#jsonFile.peekAt(uid);
   }
 
   peek(): unknown {
@@ -188,16 +170,8 @@ export class JournalFile implements StateFile {
     if (this.#file === null) return;
     withFileErrors(this.path, 'updated', () => {
       if (this.#journal.isOutdated) this.#writePiece(this.#journal.rewrite());
-      this.#replaceJsonFile();
+      this.#removeJsonFile();
     });
-  }
-
-  get isLost(): boolean {
-    return this.#jsonFile.isLost;
-  }
-
-  saveAsLost(members: readonly Uid[]): void {
-    this.save(stateAfterDiskLoss(this.#uid, members));
   }
 
   close(): void {
@@ -310,12 +284,16 @@ export class JournalFile implements StateFile {
     if (file !== null) this.#fs.closeSync(file);
   }
 
-  /** Durably records that the journal is the only state, replacing any JSON state file. */
-  #replaceJsonFile(): void {
-    if (this.#isJsonFileReplaced) return;
-    this.#directory.createMarkerFile();
-    this.#jsonFile.replaceWithStub();
+  #removeJsonFile(): void {
+    if (this.#isJsonFileRemoved) return;
+    this.#jsonFile.remove();
     this.#isMigrating = false;
-    this.#isJsonFileReplaced = true;
+    this.#isJsonFileRemoved = true;
   }
+}
+
+/** Encodes a whole journal that has only this state. */
+function encodeJournal(state: ServerState): Uint8Array {
+  const { bytes } = new Journal().save(state).piece as JournalPiece;
+  return concatBytes([bytes, filler(1)]);
 }

@@ -1,48 +1,34 @@
 /**
- * The *outline* of a journal is its state without most of the log and the snapshots. That is enough
- * to tell whether a changed journal is ahead of the server's own state.
- *
- * A full store has no room in its heap for a second whole state. It would crash before it had
- * repaired an older copy, and the restart would trust that copy.
- *
- * An outline keeps all EPaxos instances. So a leaderless server still needs the memory for a second
- * copy of the commands since its last snapshot.
+ * The *outline* of a journal is its state without the data. That is enough for a peer that is down
+ * to vouch by its files, and a full store has no room in its heap for a second whole state.
  */
 
-import type { ServerState } from '../../state.ts';
-import { applyJournalEntry, replayUpToGap } from '../../store/journal/journal.ts';
-import type {
-  JournalEntry,
-  JournalSource,
-  RecordChange,
-} from '../../store/journal/journal-lines.ts';
-import { isRecord } from '../../validation/shapes.ts';
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import type { Uid } from '../../composable-paxos.ts';
+import { applyJournalEntry } from '../../store/journal/journal.ts';
+import { readJournalEntries } from '../../store/journal/journal-lines.ts';
+import { chunkReader } from './file-chunks.ts';
+import { withOpenFile } from './state-directory.ts';
 
-/**
- * How many parts of each snapshot an outline keeps. `isLeaderlessStateAhead` reads the set of
- * instances at the start of an EPaxos snapshot, so this leaves ample room for that set.
- */
-const MAX_SNAPSHOT_PARTS = 64;
+const OUTLINE_FIELDS = ['instanceNumber', 'votesFrom', 'saves', 'storageIds', 'membership'];
 
-/** Reads a journal's outline. Use it only for comparisons: a server cannot start from it. */
-export function readOutline(source: JournalSource): ServerState {
-  return replayUpToGap(source, applyToOutline).state as ServerState;
+/** Reads the outline of a server's journal; null if it has none. Throws if it is damaged. */
+export function readJournalOutline(directory: string, uid: Uid): object | null {
+  return withOpenFile(join(directory, `${uid}.journal`), fs, /* followSymlinks */ false, (file) => {
+    let outline: object | null = null;
+    for (const line of readJournalEntries(chunkReader(file, fs))) {
+      const change = { set: pickOutline(line.change.set), in: pickOutline(line.change.in) };
+      outline = applyJournalEntry(outline, {
+        ...line,
+        state: pickOutline(line.state ?? {}),
+        change,
+      });
+    }
+    return outline;
+  });
 }
 
-/** Applies one line and trims the result at once, so that the whole state never builds up. */
-function applyToOutline(before: object | null, line: JournalEntry): object {
-  const keptChange = line.change.in?.['kept'] as RecordChange | undefined;
-  delete keptChange?.in?.['blocks']; // the log's full blocks: see `LinkBlocks`
-  // The copies into those blocks would now have no target.
-  const copy =
-    line.change.copy?.filter(({ to }) => !to.join().startsWith('in,kept,in,blocks')) ?? [];
-  const state = applyJournalEntry(before, {
-    ...line,
-    change: { ...line.change, copy },
-  }) as ServerState;
-  for (const field of Object.values(state.kept ?? {})) {
-    const parts = isRecord(field) ? field['parts'] : null;
-    if (Array.isArray(parts)) parts.splice(MAX_SNAPSHOT_PARTS);
-  }
-  return state;
+function pickOutline<Value>(fields: object | Record<string, Value> = {}): Record<string, Value> {
+  return Object.fromEntries(Object.entries(fields).filter(([key]) => OUTLINE_FIELDS.includes(key)));
 }

@@ -13,17 +13,11 @@ import { createHash } from 'node:crypto';
 import * as nodeFs from 'node:fs';
 import { join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
-import {
-  MissingStateError,
-  readServerState,
-  type ServerState,
-  stateAfterDiskLoss,
-} from '../../state.ts';
+import type { ServerState } from '../../state.ts';
 import { checkVersion } from '../../validation/format-version.ts';
 import { isNestedTooDeeply, TOO_DEEP } from '../../validation/json-data.ts';
-import { ANY_UID, isRecord } from '../../validation/shapes.ts';
-import type { GuardedFile } from './changed-files.ts';
-import { checkNotReplaced, isReplaced, isStub, stubOf } from './extension-files.ts';
+import { isRecord } from '../../validation/shapes.ts';
+import { checkNotReplaced, isStub } from './extension-files.ts';
 import { OwnFile } from './own-files.ts';
 import {
   type FileSystem,
@@ -32,7 +26,6 @@ import {
   type StateFile,
   withFileErrors,
 } from './state-directory.ts';
-import { continuesState, isStateAhead } from './state-order.ts';
 
 const CHECKSUM_DIGITS = 16;
 
@@ -41,7 +34,7 @@ export class JsonStateFile implements StateFile {
   isIntact = false;
   readonly #uid: Uid;
   readonly #directory: StateDirectory;
-  readonly #ownFile: OwnFile<Uint8Array>;
+  readonly #ownFile: OwnFile;
 
   /** Opens the state directory for server `uid`. Throws a `Failure` if that fails. */
   constructor(
@@ -52,86 +45,45 @@ export class JsonStateFile implements StateFile {
   ) {
     this.path = join(directory, `${uid}.json`);
     this.#uid = uid;
-    this.#ownFile = new OwnFile<Uint8Array>(this.path, fs, {
-      read: (path) => this.#directory.read(path) ?? new Uint8Array(),
-      isAhead: (a, b) => isStateAhead(this.#stateIn(a), this.#stateIn(b)),
-      continues: (a, b) => continuesState(this.#stateIn(a), this.#stateIn(b)),
-      encode: (bytes) => bytes,
-    });
-    this.#directory = new StateDirectory(directory, uid, fs, platform);
+    this.#ownFile = new OwnFile(this.path, fs);
+    this.#directory = new StateDirectory(directory, fs, platform);
   }
 
   /** Returns once the state survives a power cut, except on Windows. May throw a `Failure`. */
   save(state: ServerState): void {
     const bytes = withChecksum(state);
-    this.#directory.save(this.#ownFile, bytes, () => {
-      this.#directory.replaceOwn(this.#ownFile, bytes); // write, fsync, rename, fsync
-      this.#directory.createMarkerFile();
-    });
+    const write = () => this.#directory.replaceOwn(this.#ownFile, bytes); // with both fsyncs
+    this.#directory.save(this.#ownFile, () => bytes, write);
   }
 
   /**
-   * Returns the last saved state, or null if none was ever saved. After it returns, a power cut
-   * cannot bring back an older state. Throws an `Error` if the file is corrupt, or is missing
-   * although it once existed, and a `Failure` on an I/O error.
+   * Returns the last saved state, or null if there is none. After it returns, a power cut cannot
+   * bring back an older state. Throws an `Error` if the file is corrupt, and a `Failure` on an I/O
+   * error.
    */
   load(): unknown {
     const directory = this.#directory;
     const bytes = withFileErrors(this.path, 'read', () => directory.read(this.path));
-    this.#ownFile.saved = bytes;
     this.#ownFile.remember(bytes);
     withFileErrors(this.path, 'read', () => checkNotReplaced(directory, this.#uid)); // by a journal
-    if (bytes === null) {
-      withFileErrors(this.path, 'read', () => directory.checkNeverUsed());
-      return null;
-    }
-    // A stub points to a journal, and that journal is gone.
-    if (stubOf(this.#uid).equals(bytes)) throw new MissingStateError();
+    if (bytes === null) return null;
     if (bytes.length === 0) throw new Error('it is empty');
-    // The previous process may have been killed after its rename, but before it fsynced the
-    // directory or created the marker file.
-    withFileErrors(this.path, 'updated', () => {
-      directory.sync();
-      directory.createMarkerFile();
-    });
+    // The previous process may have been killed after its rename, but before its last fsync.
+    withFileErrors(this.path, 'updated', () => directory.sync());
 
     const { state, isIntact } = parseStateFile(bytes);
+    if (isStub(state)) return null;
     this.isIntact = isIntact;
+    this.#ownFile.encodeSaved = () => bytes;
     return state;
   }
 
-  // A first reading may stop here.
-
-  // Files that others have changed, lost disks, and the migration to a journal.
-
-  repair(): void {
-    this.#directory.repair(this.#ownFile, (bytes) => {
-      this.#directory.replaceOwn(this.#ownFile, bytes);
-    });
+  check(): void {
+    this.#directory.check(this.#ownFile);
   }
 
-  /** Parses a version of this file. Throws if it holds no state of this server. */
-  #stateIn(bytes: Uint8Array): ServerState {
-    const { state, isIntact } = parseStateFile(bytes);
-    if (isStub(state)) checkNotReplaced(this.#directory, this.#uid);
-    // As at a start, a state without `members` belongs to this cluster.
-    const own = parseStateFile(this.#ownFile.saved ?? bytes).state as Partial<ServerState>;
-    const { uid, members = own.members ?? [this.#uid] } = state as Partial<ServerState>;
-    // An intact state may have fields that only an extension or a later version can validate.
-    if (isIntact && uid === this.#uid) return { ...(state as ServerState), members };
-    return readServerState(state, this.#uid, members, ANY_UID);
-  }
-
-  get guardedFiles(): readonly GuardedFile[] {
-    return [this.#ownFile];
-  }
-
-  reportRepairsTo(onRepair: (path: string) => void): void {
-    this.#directory.onRepair = onRepair;
-  }
-
-  identifyDirectoryBy(hasOwnId: () => boolean): void {
-    this.#directory.hasOwnId = hasOwnId;
+  peekAt(uid: Uid): unknown {
+    return readJsonState(this.#directory.path, uid);
   }
 
   readonly takesOver = null;
@@ -139,42 +91,13 @@ export class JsonStateFile implements StateFile {
   /** Does nothing: no other format migrates to this one. */
   settle(): void {}
 
-  saveAsLost(members: readonly Uid[]): void {
-    this.#ownFile.remember(this.#isStub() ? stubOf(this.#uid) : null);
-    this.save(stateAfterDiskLoss(this.#uid, members));
-  }
-
-  get isLost(): boolean {
-    const hasState = this.exists || isReplaced(this.#directory.path, this.#uid);
-    return !hasState && (this.#directory.hasMarker || this.#isStub());
+  /** Durably removes the file, once a file in another format has the state. */
+  remove(): void {
+    this.#directory.remove(this.#ownFile);
   }
 
   close(): void {
     this.#directory.close();
-  }
-
-  /** Whether the file exists and is not a stub. */
-  get exists(): boolean {
-    return this.#directory.has(this.path) && !this.#isStub();
-  }
-
-  /** Throws a `Failure` if the file is gone, is newer, or may belong to another server by now. */
-  checkUnchanged(): void {
-    this.#directory.checkMayReplace(this.#ownFile);
-  }
-
-  /** Durably replaces the file with a stub, once a file in another format has the state. */
-  replaceWithStub(): void {
-    if (!this.#isStub()) this.#directory.replaceOwn(this.#ownFile, stubOf(this.#uid));
-    this.#ownFile.saved = null;
-  }
-
-  #isStub(): boolean {
-    try {
-      return this.#directory.read(this.path)?.equals(stubOf(this.#uid)) ?? false;
-    } catch {
-      return false; // for example, it is not a regular file
-    }
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * Notices that a server's files are removed, moved or replaced while it runs. It must then neither
  * confirm a write that a restart would not find, nor write its state over that of another server.
- * `StateDirectory.checkMayReplace` decides whether it stops, or writes the file again.
+ * So it stops, and repairs nothing: see `StateDirectory.keepOwnAndStop`.
  *
  * A file is recognised by its contents, not by its inode. That works on every file system, and
  * notices a backup that is copied over the file. It is also faster: after a `stat`, Linux gives the
@@ -9,8 +9,8 @@
  */
 import type * as nodeFs from 'node:fs';
 import { constants } from 'node:fs';
-import { errorCodeOf, Failure } from '../cli/failure.ts';
-import type { FileFormat } from './changed-files.ts';
+import { basename } from 'node:path';
+import { errorCodeOf, Failure, TROUBLESHOOTING_GUIDE } from '../cli/failure.ts';
 
 /** A check is skipped if a substitute for `node:fs` lacks the optional function that it needs. */
 type Reader = Pick<typeof nodeFs, 'openSync' | 'closeSync' | 'fstatSync'> &
@@ -27,6 +27,21 @@ export class FilesTakenError extends Failure {
   }
 }
 
+/**
+ * Stops a server whose state file another program has changed, and keeps it from starting. Only a
+ * person knows which of the two files is right. The words suit both a server and a node.
+ */
+export class ConflictError extends Failure {
+  constructor(path: string) {
+    super(
+      `another program changed ${path} while it was in use. The state that this server had ` +
+        `saved is in ${path}.conflict. To go on with that state, rename it to ${basename(path)}. ` +
+        'But if the server has run twice, first see "Files removed or replaced under a running ' +
+        `server" in ${TROUBLESHOOTING_GUIDE}`,
+    );
+  }
+}
+
 /** The last `bytes` of a file's contents, at the offset `at`. Only a `filler` may follow them. */
 interface Ending {
   readonly bytes: Uint8Array;
@@ -35,19 +50,17 @@ interface Ending {
 }
 
 /** Remembers what a server last read or wrote in one of its files, and checks that it is there. */
-export class OwnFile<Contents = unknown> {
+export class OwnFile {
   readonly path: string;
-  readonly format: FileFormat<Contents>;
-  /** What was last loaded or saved; null if there is nothing, or a write has failed since. */
-  saved: Contents | null = null;
-  /** Whether new contents were saved since the server started. */
-  hasSaved = false;
+  /** Encodes what was last loaded or saved; null if there is nothing worth keeping. */
+  encodeSaved: (() => Uint8Array) | null = null;
+  /** Whether a write has failed. It may be half done, so the contents are unknown. */
+  hasFailed = false;
   readonly #fs: Reader;
   #expected: Ending | 'no file' | 'anything' = 'anything';
 
-  constructor(path: string, fs: Reader, format: FileFormat<Contents>) {
+  constructor(path: string, fs: Reader) {
     this.path = path;
-    this.format = format;
     this.#fs = fs;
   }
 

@@ -5,21 +5,21 @@
  * then fsynced too, because a power cut could otherwise undo the rename and bring back an old
  * promise. Windows may refuse to fsync a directory, so there the file is fsynced again after the
  * rename.
- *
- * The first save also creates a *marker file* next to the state file. The marker therefore exists
- * before any message depends on the state. If the state file is ever missing, the marker shows that
- * it was lost, and that the server is not new.
  */
 import type * as nodeFs from 'node:fs';
 import { constants } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Storage } from '../../environment.ts';
-import { MissingStateError } from '../../state.ts';
 import { describeError, errorCodeOf, Failure } from '../cli/failure.ts';
-import { explainRefusal, type GuardedFile, unusedPath, whyNotReplace } from './changed-files.ts';
 import { openDirectory, syncDirectory } from './directories.ts';
-import { createInodeCheck, FilesTakenError, type InodeCheck, type OwnFile } from './own-files.ts';
+import {
+  ConflictError,
+  createInodeCheck,
+  FilesTakenError,
+  type InodeCheck,
+  type OwnFile,
+} from './own-files.ts';
 import { removeFile } from './remove-file.ts';
 import { retryWhileLocked } from './retry-while-locked.ts';
 
@@ -49,11 +49,8 @@ export interface FileSystem
   ): number;
 }
 
-const { O_RDONLY, O_WRONLY, O_RDWR, O_CREAT, O_EXCL } = constants;
+const { O_RDONLY, O_RDWR, O_CREAT, O_EXCL } = constants;
 const { O_NOFOLLOW, O_NONBLOCK } = constants;
-/** The first line of the marker file, for people who open it. The server ignores this line. */
-export const MARKER_TEXT =
-  'A server has saved its state here. If the state file is missing, start the server for advice.\n';
 const FILE_MODE = 0o600;
 /** `writeSync` refuses 2 GiB or more. */
 const MAX_WRITE_BYTES = 2 ** 30;
@@ -73,21 +70,10 @@ export interface StateFile extends Storage {
    * old file cannot be replaced.
    */
   settle(): void;
-  /** Whether the state is missing, although other files show that there was one. */
-  readonly isLost: boolean;
-  /** Saves the state from which a server rejoins. Call it only if the state `isLost`. */
-  saveAsLost(members: readonly Uid[]): void;
-  /** The files that can be compared with their `.conflict` files. */
-  readonly guardedFiles?: readonly GuardedFile[];
-  /** Sets `StateDirectory.hasOwnId`, by which a save recognises the server's directory. */
-  identifyDirectoryBy?(hasOwnId: () => boolean): void;
-  /** Sets `StateDirectory.onRepair`. */
-  reportRepairsTo?(onRepair: (path: string) => void): void;
-  /**
-   * Writes the state again if another program has changed the file since the last save. Call it
-   * before the server stops. Throws like `save`, and does nothing after a failed one.
-   */
-  repair?(): void;
+  /** Reads a state of another server in this directory, without its data. May throw. */
+  peekAt(uid: Uid): unknown;
+  /** Throws a `Failure` if another program has changed the file, unless a save has failed. */
+  check(): void;
   /** Closes the file descriptors, without writing anything. A later `save` throws. */
   close?(): void;
 }
@@ -134,27 +120,20 @@ export function withOpenFile<Result>(
 
 export class StateDirectory {
   readonly path: string;
-  /** Tests whether the directory still has the server's storage id; null if the server has none. */
-  hasOwnId: (() => boolean) | null = null;
-  /** Called when a file that another program had changed has been replaced. */
-  onRepair: (path: string) => void = () => {};
-  readonly #markerPath: string;
   readonly #fs: FileSystem;
   readonly #platform: NodeJS.Platform;
   /** The directory's file descriptor. It stays open because many saves fsync it. */
   readonly #directory: number;
   readonly #checkInPlace: InodeCheck | null;
-  #hasMarkerFile = false;
   #isClosed = false;
 
   /**
-   * Opens the state directory of server `uid`, creating it if necessary, without changing its
-   * contents. A caller that writes must hold the lock of `file-lock.ts`. Throws a `Failure` if the
-   * directory cannot be created or opened.
+   * Opens a state directory, creating it if necessary, without changing its contents. A caller that
+   * writes must hold the lock of `file-lock.ts`. Throws a `Failure` if the directory cannot be
+   * created or opened.
    */
-  constructor(path: string, uid: Uid, fs: FileSystem, platform: NodeJS.Platform) {
+  constructor(path: string, fs: FileSystem, platform: NodeJS.Platform) {
     this.path = path;
-    this.#markerPath = join(path, `${uid}.mark`);
     this.#fs = fs;
     this.#platform = platform;
     this.#directory = openDirectory(path, fs, platform);
@@ -182,101 +161,82 @@ export class StateDirectory {
     return this.#fs.readdirSync(dirname(path)).includes(basename(path));
   }
 
-  get hasMarker(): boolean {
-    return this.has(this.#markerPath);
-  }
-
-  /** Throws an `Error` if the marker file exists. Call it when the state file is missing. */
-  checkNeverUsed(): void {
-    if (this.hasMarker) throw new MissingStateError();
-  }
-
   /**
-   * Replaces the file atomically: write a temporary file, fsync, rename, fsync the directory. The
-   * caller must also call `createMarkerFile`.
+   * Calls `write`, which saves the contents that `encode` returns. Throws a `Failure` on an I/O
+   * error.
    */
-  replace(path: string, bytes: Uint8Array): void {
-    this.#writeAndClose(this.createTemporary(path), bytes);
-    this.rename(path);
-  }
-
-  /** Calls `write`, and notes that the file has `contents`. Throws a `Failure` on an I/O error. */
-  save<Contents>(file: OwnFile<Contents>, contents: Contents, write: () => void): void {
+  save(file: OwnFile, encode: OwnFile['encodeSaved'], write: () => void): void {
     try {
       withFileErrors(file.path, 'written', write);
-      file.hasSaved ||= contents !== file.saved;
-      file.saved = contents;
+      file.encodeSaved = encode;
     } catch (error) {
-      // The write may be half done. A repair must neither retry it, nor take it for another's.
-      file.saved = null;
+      file.hasFailed = true;
       throw error;
     }
   }
 
-  /** Like `replace`, but calls `checkMayReplace` before the rename. */
-  replaceOwn(file: OwnFile, bytes: Uint8Array): void {
-    this.#writeAndClose(this.createTemporary(file.path), bytes);
+  /** Replaces the file atomically: write a temporary file, fsync, rename, fsync the directory. */
+  replaceOwn(file: OwnFile, bytes: Uint8Array, temporary = this.createTemporary(file.path)): void {
+    this.#writeAndClose(temporary, bytes);
     this.renameOver(file);
     file.remember(bytes);
   }
 
   /**
-   * Like `rename`, but calls `checkMayReplace` first. The check comes this late because a server
-   * may be suspended at any point: if its files are removed after the check, so is the temporary
-   * file, and the rename fails. But the check is no lock: it misses a change that another program
-   * makes between the check and the rename.
+   * Renames the temporary file, once `checkMayReplace` has passed. The check comes this late because
+   * a server may be suspended at any point: if its files are removed after the check, so is the
+   * temporary file, and the rename fails. But the check is no lock: it misses a change that another
+   * program makes between the check and the rename.
    */
   renameOver(file: OwnFile): void {
     this.#checkOwned();
-    let isRepair: boolean;
     try {
-      isRepair = this.checkMayReplace(file);
+      this.checkMayReplace(file);
     } catch (error) {
       removeFile(`${file.path}.tmp`, this.#fs);
       throw error;
     }
-    this.rename(file.path);
-    if (isRepair) this.onRepair(file.path);
+    this.#rename(file.path);
+  }
+
+  /** Throws a `Failure` if the file is gone, or another program has changed it. */
+  checkMayReplace(file: OwnFile): void {
+    if (!file.isUnchanged()) this.keepOwnAndStop(file);
   }
 
   /**
-   * Returns whether another program has changed the file. The caller should then replace it,
-   * because a restart would trust an older copy.
-   *
-   * Throws a `FilesTakenError` if the file is gone, or the directory is no longer ours: the storage
-   * id shows that, or else the inode does. If the rule of `changed-files.ts` protects the file,
-   * writes the server's own contents beside it, and throws a `Failure`.
+   * Leaves a changed file alone, because a second server may have written it. Keeps this server's
+   * own contents beside it, and throws a `ConflictError`. If the directory is no longer ours,
+   * writes nothing, and throws a `FilesTakenError`.
    */
-  checkMayReplace(file: OwnFile): boolean {
-    if (file.isUnchanged()) return false;
+  keepOwnAndStop(file: OwnFile): never {
     this.#checkOwned();
-    const { path, format, saved } = file;
-    const isOwnDirectory = this.hasOwnId?.() ?? this.#checkInPlace !== null;
-    if (!isOwnDirectory || saved === null) throw new FilesTakenError(path);
-    const refusal = whyNotReplace(file, saved);
-    if (refusal === null) return true;
-    const kept = `${path}.${refusal}`;
-    if (this.has(kept)) this.#fs.renameSync(kept, unusedPath(kept));
-    this.replace(kept, format.encode(saved));
-    throw explainRefusal(path, refusal);
+    const { path, encodeSaved } = file;
+    if (encodeSaved === null) throw new FilesTakenError(path);
+    let kept = `${path}.conflict`;
+    for (let number = 2; this.has(kept); number += 1) kept = `${path}.conflict-${number}`;
+    this.#writeAndClose(this.createTemporary(kept), encodeSaved());
+    this.#rename(kept);
+    throw new ConflictError(path);
   }
 
-  /**
-   * Calls `write` with the saved contents if the file needs a repair. The check comes before any
-   * write, because a second server with this name may be using the temporary file.
-   */
-  repair<Contents>(file: OwnFile<Contents>, write: (saved: Contents) => void): void {
-    const { saved } = file;
-    if (saved === null) return;
-    this.save(file, saved, () => {
-      if (this.checkMayReplace(file)) write(saved);
-    });
+  /** Calls `checkMayReplace` between two saves, unless one has failed. Throws like `save`. */
+  check(file: OwnFile): void {
+    if (!file.hasFailed) this.save(file, file.encodeSaved, () => this.checkMayReplace(file));
+  }
+
+  /** Durably removes a file, once `checkMayReplace` has passed. */
+  remove(file: OwnFile): void {
+    this.checkMayReplace(file);
+    if (!this.has(file.path)) return;
+    retryWhileLocked(() => removeFile(file.path, this.#fs), this.#platform);
+    this.sync();
   }
 
   /**
    * Renames `path.tmp` to `path`, and fsyncs the directory. The caller must fsync the file first.
    */
-  rename(path: string): void {
+  #rename(path: string): void {
     retryWhileLocked(() => this.#fs.renameSync(`${path}.tmp`, path), this.#platform);
     if (this.#platform === 'win32') this.#syncAgain(path);
     this.sync();
@@ -326,21 +286,6 @@ export class StateDirectory {
   /** Fsyncs a directory, so that its new entries survive a power cut. */
   sync(directory = this.#directory): void {
     syncDirectory(directory, this.#fs, this.#platform);
-  }
-
-  /** Durably creates the marker file, unless it exists. */
-  createMarkerFile(): void {
-    if (this.#hasMarkerFile) return;
-    if (!this.hasMarker) this.writeInPlace(this.#markerPath, MARKER_TEXT);
-    this.#hasMarkerFile = true;
-  }
-
-  /** Durably writes a file whose contents do not matter, so that a torn write does no harm. */
-  writeInPlace(path: string, text: string): void {
-    this.#checkOwned();
-    const flags = O_WRONLY | O_CREAT | O_NOFOLLOW | O_NONBLOCK;
-    this.#writeAndClose(this.#fs.openSync(path, flags, FILE_MODE), Buffer.from(text));
-    this.sync();
   }
 
   /** Throws if the directory is closed or replaced: another server may own the files by then. */

@@ -3,14 +3,14 @@
 import type { Uid } from '../../composable-paxos.ts';
 import type { Environment, Messenger } from '../../environment.ts';
 import type { KeptLinkFinder } from '../../layers/link-check.ts';
-import type { Doubt } from '../../layers/lost-disk/vouching.ts';
+import type { WrongStorageError } from '../../layers/lost-disk/storage-ids.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
 import type { Address, Cluster } from '../cluster.ts';
 import type { StateFile } from '../disk/state-directory.ts';
-import type { WaitOptions } from '../disk/wait-options.ts';
 import type { Sink, Turns } from '../turns.ts';
 import type { MemberTracker } from '../udp/member-tracker.ts';
 import type { NetworkFaults, Protection, UdpMessenger } from '../udp/udp-messenger.ts';
+import type { Wait, WaitOptions } from './wait.ts';
 import type { ServerWarning } from './warnings.ts';
 
 export interface ReplicaClass {
@@ -22,8 +22,8 @@ export interface ReplicaClass {
 }
 
 export interface ReplicaOptions extends WaitOptions {
-  readonly uid: Uid;
   readonly cluster: Cluster;
+  readonly stateDirectory: string;
   /** The address to bind; null for the server's address in `cluster`. */
   readonly listen: Address | null;
   /** Whether the server rejoins if it finds that it has lost its state, instead of stopping. */
@@ -44,6 +44,8 @@ export interface ClusterMembers {
   readonly cluster: Cluster;
   /** Whether the cluster has just admitted this server, as a new member that cannot vote yet. */
   readonly isLetIn?: boolean;
+  /** Returns the voters that a stored state names; null if they are the founders. */
+  findVoters?(stored: unknown): readonly Uid[] | null;
   /** Called before the first start of a founder. Throws to prevent it. */
   checkNewFounder?(): void;
   /** Called in the turn that starts the replica, if its state may be a copy. May throw. */
@@ -81,8 +83,8 @@ export interface Host {
   connect(socket: UdpMessenger, turns: Turns): Promise<Messenger>;
   /** Opens the state file. `directory` is the real path of the state directory, which is locked. */
   openStateFile(directory: string): StateFile;
-  /** Finds the members of the cluster. Null stands for the servers in the options. */
-  findMembers?(file: StateFile, socket: UdpMessenger): Promise<ClusterMembers | null>;
+  /** Finds the members, given the `stored` state. Null stands for the servers in the options. */
+  findMembers?(stored: unknown, socket: UdpMessenger): Promise<ClusterMembers | null>;
 
   // What the host is told.
 
@@ -90,10 +92,10 @@ export interface Host {
   onReady(server: RunningServer, file: StateFile): void;
   /** Called as soon as the replica runs, and again with one that replaces it to rejoin. */
   onStarted(replica: ReplicatedValue, file: StateFile): void;
-  /** Called when the server begins to wait for `peers` to vouch for it. */
-  onWaiting?(doubt: Doubt, peers: readonly Uid[]): void;
-  /** Called in a turn when the peers have vouched, and the server votes. */
-  onVouched(): void;
+  /** Called from time to time while the server waits for its peers to vouch for it. */
+  onWaiting?(wait: Wait): void;
+  /** Called in a turn when the peers have vouched. `isFounding` if none of them has any data. */
+  onVouched(isFounding: boolean): void;
   /** Called after each save, with the time that it took. */
   onSaved?(durationMs: number): void;
   onWarning(warning: ServerWarning): void;
@@ -103,6 +105,8 @@ export interface Host {
    */
   onFailure(error: unknown): void | Promise<void>;
 
+  /** Returns the error to throw if the directory shows that the state is not the latest. */
+  explainRefusal?(error: WrongStorageError): unknown;
   /** Returns the error to throw if the storage ids in `path` are unusable. */
   explainStorageIdError(error: unknown, path: string): unknown;
   /** Returns the error to throw if the replica refuses its saved state. */

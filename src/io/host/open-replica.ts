@@ -42,17 +42,18 @@ export async function openReplica(
     lifetime.own(await lockFiles(directory, uid, options.hasExternalLock));
     const stateFile = lifetime.own(host.openStateFile(directory));
     const idFile = lifetime.own(new StorageIdFile(directory, uid));
-    const files = lifetime.own(new ReplicaFiles(directory, uid, stateFile, idFile, host));
-    const found = await host.findMembers?.(stateFile, socket);
+    const files = new ReplicaFiles(directory, stateFile, idFile);
+    const stored = files.load(options, host);
+    const found = await host.findMembers?.(stored, socket);
     const members = found ?? { founders: [...cluster.keys()], cluster };
-    if (options.rejoins && stateFile.isLost) files.markAsLost(members.founders);
 
     // The replica. The supervisor makes another one if the server has to rejoin.
     const parts = { options, host, lifetime, socket, files, members, onWarning };
-    const supervisor = new Supervisor(parts, (storage, extras) => {
+    const supervisor = new Supervisor(parts, stored, (storage, extras) => {
       const environment = new SystemEnvironment(turns, messenger, storage, extras);
       return new Replica(uid, members.founders, environment);
     });
+    lifetime.own({ salvage: () => supervisor.salvage() });
     return supervisor.start();
   } catch (error) {
     await lifetime.abort();

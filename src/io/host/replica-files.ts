@@ -1,76 +1,68 @@
-/**
- * A server's state file and its file of storage ids, guarded together against other programs that
- * change them: see `changed-files.ts`.
- */
+/** A server's two files: its state, and its record of storage ids. */
 
-import { renameSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import type { Uid } from '../../composable-paxos.ts';
-import { checkConflicts, unusedPath } from '../disk/changed-files.ts';
+import type { Storage } from '../../environment.ts';
+import type { IdRecord } from '../../layers/lost-disk/id-record.ts';
+import { MissingStateError, type ServerState, stateAfterDiskLoss } from '../../state.ts';
 import { statePathsOf } from '../disk/extension-files.ts';
-import { FilesTakenError } from '../disk/own-files.ts';
-import { type StateFile, withFileErrors } from '../disk/state-directory.ts';
+import { ConflictError } from '../disk/own-files.ts';
+import type { StateFile } from '../disk/state-directory.ts';
 import type { StorageIdFile } from '../disk/storage-id-file.ts';
-import type { Host } from './host.ts';
+import type { Host, ReplicaOptions } from './host.ts';
 
-export class ReplicaFiles {
+export class ReplicaFiles implements Pick<Storage, 'save'> {
   readonly directory: string;
   readonly state: StateFile;
-  readonly ids: StorageIdFile;
-  readonly #host: Pick<Host, 'onWarning'>;
-  /** The files that have everything that their `.conflict` files have. */
-  readonly #resolvedPaths: readonly string[];
+  /** The record that was last loaded or saved. */
+  record: IdRecord | null = null;
+  readonly #ids: StorageIdFile;
 
-  /** Changes no file. Throws a `Failure` if a `.conflict` file may be newer than the state. */
-  constructor(
-    directory: string,
-    uid: Uid,
-    state: StateFile,
-    ids: StorageIdFile,
-    host: Pick<Host, 'onWarning'>,
-  ) {
+  constructor(directory: string, state: StateFile, ids: StorageIdFile) {
     this.directory = directory;
     this.state = state;
-    this.ids = ids;
-    this.#host = host;
-    const paths = [...statePathsOf(directory, uid), ids.path];
-    const guardedFiles = [...(state.guardedFiles ?? []), ...ids.guardedFiles];
-    this.#resolvedPaths = checkConflicts(paths, guardedFiles);
-    state.identifyDirectoryBy?.(() => ids.hasOwnId());
-    ids.reportRepairsTo((path) => host.onWarning({ kind: 'repaired', path }));
-    state.reportRepairsTo?.((path) => {
-      host.onWarning({ kind: 'repaired', path });
-      repair(ids); // the ids may be from the same backup, and are rarely saved
-    });
+    this.#ids = ids;
   }
 
-  /** Replaces a lost state by the one from which a server rejoins. */
-  markAsLost(founders: readonly Uid[]): void {
-    this.ids.remove();
-    this.state.saveAsLost(founders);
-  }
-
-  /** Renames each `.conflict` file that equals the state. After a save, it would block a start. */
-  setConflictsAside(): void {
-    for (const path of this.#resolvedPaths) {
-      const conflictPath = `${path}.conflict`;
-      const renamedTo = unusedPath(`${path}.old`);
-      withFileErrors(conflictPath, 'renamed', () => renameSync(conflictPath, renamedTo));
-      this.#host.onWarning({ kind: 'conflict resolved', path, renamedTo });
+  /**
+   * Loads the record, and returns the state, or null if there never was one. If the state is lost
+   * and the server `rejoins`, saves and returns the state for that. Throws the host's errors.
+   */
+  load({ uid, cluster, rejoins }: ReplicaOptions, host: Host): unknown {
+    checkNoConflict(this.directory, uid);
+    try {
+      this.record = this.#ids.load();
+    } catch (error) {
+      throw host.explainStorageIdError(error, this.#ids.path);
+    }
+    try {
+      const stored = this.state.load();
+      if (stored !== null || this.record?.hasState !== true) return stored;
+      if (!rejoins) throw new MissingStateError();
+      const state = stateAfterDiskLoss(uid, [...cluster.keys()]);
+      this.state.save(state);
+      return state;
+    } catch (error) {
+      throw host.explainStateError(error, this.state);
     }
   }
 
-  /** Writes each file again if another program has changed it. Call it before the server stops. */
-  salvage(): void {
-    repair(this.state);
-    repair(this.ids);
+  save(state: ServerState): void {
+    // Until the first save, only the record can show that the directory was emptied.
+    if (this.record?.hasState !== true) this.#ids.check();
+    this.state.save(state);
+  }
+
+  /** Checks the state first: a new stamp must not vouch for a file that was put back. */
+  saveRecord(record: IdRecord): void {
+    this.state.check();
+    this.#ids.save(record);
+    this.record = record;
   }
 }
 
-/** Leaves no older copy behind. A file that is gone, or no longer ours, is left alone. */
-function repair(file: Pick<StateFile, 'repair'>): void {
-  try {
-    file.repair?.();
-  } catch (error) {
-    if (!(error instanceof FilesTakenError)) throw error;
-  }
+/** Throws a `ConflictError` until a person has chosen between a state and its `.conflict` file. */
+function checkNoConflict(directory: string, uid: Uid): void {
+  const path = statePathsOf(directory, uid).find((state) => existsSync(`${state}.conflict`));
+  if (path !== undefined) throw new ConflictError(path);
 }

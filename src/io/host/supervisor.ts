@@ -7,16 +7,18 @@ import { performance } from 'node:perf_hooks';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Storage } from '../../environment.ts';
 import { LinkCheck } from '../../layers/link-check.ts';
+import { HeldTimers } from '../../layers/lost-disk/held-timers.ts';
 import type {} from '../../layers/lost-disk/rejoin-strategy.ts'; // declares the event `rejoin`
-import { WrongStorageError } from '../../layers/lost-disk/storage-ids.ts';
-import { Vouching } from '../../layers/lost-disk/vouching.ts';
+import { readOutline } from '../../layers/lost-disk/storage-id-claims.ts';
+import { type StorageProblem, WrongStorageError } from '../../layers/lost-disk/storage-ids.ts';
+import { Vouching, type VouchingHost } from '../../layers/lost-disk/vouching.ts';
 import type { ReplicaEvent } from '../../replica-events.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
-import { MissingStateError, type ServerState, stateAfterDiskLoss } from '../../state.ts';
+import { type ServerState, stateAfterDiskLoss } from '../../state.ts';
 import { isError } from '../../validation/built-ins.ts';
 import { FatalStateError } from '../../validation/cluster-check.ts';
-import { Failure } from '../cli/failure.ts';
-import { isQuorumEnough } from '../disk/wait-options.ts';
+import { isLoopback } from '../cluster.ts';
+import { PeerFilesOnDisk } from '../disk/peer-files.ts';
 import type { Turns } from '../turns.ts';
 import { PeerCheck } from '../udp/peer-check.ts';
 import type { UdpMessenger } from '../udp/udp-messenger.ts';
@@ -25,16 +27,13 @@ import { watchLapses } from './lease-lapses.ts';
 import type { Lifetime } from './lifetime.ts';
 import type { ReplicaFiles } from './replica-files.ts';
 import type { EnvironmentExtras } from './system-environment.ts';
+import { checkWaitOptions, isQuorumEnough, reportWait } from './wait.ts';
 import type { OnWarning } from './warnings.ts';
 
 /** Maximum time for a graceful shutdown. */
 const SHUTDOWN_TIMEOUT_MS = 2_000;
-/** A server that has waited this long for its peers gives advice. */
-const WAIT_ADVICE_MS = 10_000;
-/** How often a server looks for a change of its stamp, as by `chown`. */
-const STAMP_CHECK_MS = 5_000;
-/** The age at which a stamp is renewed anyway, so that the stamp of a backup differs. */
-const MAX_STAMP_AGE_MS = 600_000;
+/** With these, a server's chain is empty, or a part of its cluster's. Others may be another's. */
+const PROBLEMS_TO_REJOIN: readonly StorageProblem[] = ['empty', 'old copy', 'left behind'];
 
 /** All that outlasts a replica that is replaced to rejoin. */
 interface Parts {
@@ -64,27 +63,33 @@ export class Supervisor implements RunningServer {
   #run: Run;
   /** True from when the replica loads its state until it has accepted that state. */
   #isRestoring = false;
+  #hasStarted = false;
 
-  /** Creates the first replica. Changes no file. */
-  constructor(parts: Parts, createReplica: CreateReplica) {
+  /** Creates the first replica, for the state that is `stored`. Throws if it is refused. */
+  constructor(parts: Parts, stored: unknown, createReplica: CreateReplica) {
     this.turns = parts.lifetime.turns;
     this.#parts = parts;
     this.#createReplica = createReplica;
-    this.#run = this.#createRun();
+    try {
+      this.#run = this.#createRun(stored);
+    } catch (error) {
+      if (!(error instanceof WrongStorageError)) throw error;
+      if (!this.#decidesToRejoin(error)) throw parts.host.explainRefusal?.(error) ?? error;
+      this.#run = this.#createRun(this.#giveUpVote(stored));
+    }
   }
 
   /** Starts the replica in a turn, and returns it. Throws if it cannot start. */
   start(): ReplicatedValue {
-    const { host, lifetime, files } = this.#parts;
-    const { replica } = this.#run;
-    this.#checkFirstStart();
+    const { options, host, lifetime, files, members } = this.#parts;
+    const { replica, vouching } = this.#run;
+    checkWaitOptions(options, vouching.doubt, files.directory);
+    if (files.record === null && vouching.doubt === 'new') members.checkNewFounder?.();
     lifetime.throwIfFailed();
     host.onReady(this, files.state);
-    this.turns.run(() => {
-      this.#startRun();
-      files.setConflictsAside();
-    });
+    this.turns.run(() => this.#startRun());
     lifetime.throwIfFailed();
+    this.#hasStarted = true;
     host.onStarted(replica, files.state);
     return replica;
   }
@@ -93,28 +98,37 @@ export class Supervisor implements RunningServer {
     const { lifetime, files } = this.#parts;
     const stop = () => {
       this.turns.run(() => {
-        files.salvage();
+        files.state.check();
         this.#run.replica.stop();
+        this.#run.vouching.stop();
       });
       if (lifetime.hasEnded) return; // the server has stopped or failed already
       lifetime.end();
       done();
     };
+    if (this.#run.vouching.doubt !== null) return void setImmediate(stop); // it has no work to finish
     this.turns.after(SHUTDOWN_TIMEOUT_MS, () => setImmediate(stop));
     this.turns.run(() => this.#run.replica.retire(() => setImmediate(stop)));
   }
 
-  #createRun(): Run {
+  /** Renews the stamp after a failure too, so that the next start knows the latest save count. */
+  salvage(): void {
+    if (this.#hasStarted) this.#run.vouching.stop();
+  }
+
+  /** Throws a `WrongStorageError` if the directory shows that `stored` is not the latest state. */
+  #createRun(stored: unknown): Run {
     const { options, files, members, host, onWarning } = this.#parts;
+    const found = { record: files.record, state: readOutline(stored) };
+    const unloaded = [stored]; // a store's state is large, so only the replica may keep it
     const storage: Storage = {
       load: () => {
         this.#isRestoring = true;
-        return vouching.load(files.state);
+        return unloaded.pop();
       },
       save: (state) => {
-        files.ids.checkIfStateless();
         const startMs = performance.now();
-        vouching.save(files.state, state);
+        vouching.save(files, state);
         host.onSaved?.(performance.now() - startMs);
       },
     };
@@ -123,60 +137,70 @@ export class Supervisor implements RunningServer {
       () => replica.knownServers,
       host.findKeptLinks,
     );
+    const timers = new HeldTimers(this.turns, () => vouching.doubt !== null);
     const replica = this.#createReplica(storage, {
       cluster: members.cluster,
+      timers,
       linkCheck,
       leaseMs: options.leaseMs ?? null,
       onLeaseLapsed: watchLapses(performance, onWarning),
       onEvent: (event) => this.#onEvent(event),
     });
-    const vouching: Vouching = this.#createVouching(replica);
+    const vouching: Vouching = new Vouching(replica, found, this.#createVouchingHost(timers));
     return { replica, vouching, linkCheck };
   }
 
-  #createVouching(replica: ReplicatedValue): Vouching {
+  #createVouchingHost(timers: HeldTimers): VouchingHost {
     const { options, host, socket, files, members } = this.#parts;
-    const waitOptions = { ...options, stateDirectory: files.directory };
-    try {
-      return new Vouching(replica, files.ids, {
-        clock: this.turns,
-        random: Math.random,
-        isJoining: members.isLetIn === true,
-        send: (to, message) => socket.sendStorageMessage(to, message),
-        isQuorumEnough: (...args) => isQuorumEnough(waitOptions, ...args),
-        onVouched: () => {
-          socket.sendHeldMessages();
-          host.onVouched();
-        },
-        onRefused: (error) => this.#rejoinOrStop(error),
-      });
-    } catch (error) {
-      throw host.explainStorageIdError(error, files.ids.path);
-    }
+    const readPeerState = (uid: Uid) => {
+      const stored = files.state.peekAt(uid);
+      const outline = readOutline(stored);
+      return outline && { ...outline, uids: members.findVoters?.(stored) ?? members.founders };
+    };
+    return {
+      clock: { now: () => performance.now(), after: (...args) => this.turns.after(...args) },
+      peerFiles: new PeerFilesOnDisk(files.directory, this.#isLocal, readPeerState),
+      isJoining: members.isLetIn === true,
+      random: Math.random,
+      saveRecord: (record) => files.saveRecord(record),
+      send: (to, message) => socket.sendStorageMessage(to, message),
+      reachable: () => [...members.cluster.keys()],
+      isQuorumEnough: (doubt) => isQuorumEnough(options, doubt),
+      onVouched: (isFounding) => {
+        this.#saveFounders();
+        host.onVouched(isFounding);
+        timers.release();
+        socket.releaseHeldMessages();
+      },
+      onRefused: (error) => this.#rejoinOrStop(error),
+    };
   }
 
-  /** Throws a `Failure` if the options do not fit a server that is, or is not, new. */
-  #checkFirstStart(): void {
+  get #isLocal(): boolean {
+    return [...this.#parts.members.cluster.values()].every(isLoopback);
+  }
+
+  /** If the members can change, the cluster file will change too, so a state must name them. */
+  #saveFounders(): void {
     const { options, files, members } = this.#parts;
-    const { isNew, isFirstStart } = this.#run.vouching;
-    if (options.isNewCluster && !isNew) {
-      const evidence = `its files in ${files.directory}`;
-      const why = `${options.uid} already belongs to a cluster, as ${evidence} show`;
-      throw new Failure(why, { settingProblem: 'cluster not new' });
-    }
-    if (isFirstStart && !members.isLetIn) members.checkNewFounder?.();
+    if (options.hasMembers !== true || files.record?.hasState) return;
+    const state = { ...stateAfterDiskLoss(options.uid, members.founders), votesFrom: 1 };
+    this.#run.vouching.save(files, state);
   }
 
   /** Routes incoming messages to the replica, and starts it. Call it in a turn. */
   #startRun(): void {
-    const { socket, onWarning } = this.#parts;
-    const run = this.#run;
+    const { host, socket, members, onWarning } = this.#parts;
+    const { replica, vouching, linkCheck } = this.#run;
     const onDisagreement = (peer: Uid, uid: Uid) =>
       onWarning({ kind: 'storage ids differ', peer, uid });
-    socket.deliverTo(run.replica, new PeerCheck(run.vouching, onDisagreement), run.linkCheck);
-    this.#startFromSavedState(run.replica);
-    this.#waitForPeers(run);
-    this.#watchStamp(run);
+    const peerCheck = new PeerCheck(vouching, onDisagreement);
+    socket.deliverTo(replica, peerCheck, linkCheck);
+    this.#startFromSavedState(replica);
+    if (vouching.doubt === 'copy') members.checkCopy?.(replica);
+    vouching.start();
+    const isLocal = this.#isLocal;
+    reportWait({ replica, vouching, peerCheck, isLocal, turns: this.turns, host, onWarning });
   }
 
   #startFromSavedState(replica: ReplicatedValue): void {
@@ -185,40 +209,9 @@ export class Supervisor implements RunningServer {
       replica.start();
       files.state.settle(); // the state is valid, so a migration to another file format can finish
     } catch (error) {
-      if (error instanceof WrongStorageError || !isStateError(error, this.#isRestoring))
-        throw error;
+      if (!isStateError(error, this.#isRestoring)) throw error;
       throw host.explainStateError(error, files.state);
     }
-  }
-
-  #waitForPeers(run: Run): void {
-    const { host, members, onWarning } = this.#parts;
-    const { replica, vouching } = run;
-    const { doubt } = vouching;
-    if (doubt === 'copy') members.checkCopy?.(replica);
-    vouching.start();
-    if (doubt === null || vouching.doubt === null) return;
-    host.onWaiting?.(doubt, vouching.waitsFor);
-    this.turns.after(WAIT_ADVICE_MS, () => {
-      const peers = vouching.waitsFor;
-      if (this.#run === run && peers.length > 0) onWarning({ kind: 'still waiting', doubt, peers });
-    });
-  }
-
-  /** A running server knows that its state is the latest, so a `chown` need not make it wait. */
-  #watchStamp(run: Run, ageMs = 0): void {
-    const { state, ids } = this.#parts.files;
-    this.turns.after(STAMP_CHECK_MS, () => {
-      if (this.#run !== run) return;
-      const isDue = run.vouching.hasStampChanged || ageMs >= MAX_STAMP_AGE_MS;
-      if (isDue) {
-        // The cause may be a backup that was put back.
-        state.repair?.();
-        ids.repair();
-        run.vouching.renewStamp();
-      }
-      this.#watchStamp(run, isDue ? 0 : ageMs + STAMP_CHECK_MS);
-    });
   }
 
   #onEvent(event: ReplicaEvent): void {
@@ -228,33 +221,41 @@ export class Supervisor implements RunningServer {
     if (event.what === 'waiting') this.#parts.onWarning({ kind: 'rejoin waiting' });
   }
 
-  /**
-   * Handles the refusal of a waiting server. To rejoin, it gives up its vote, and keeps its chain:
-   * that is empty, or a part of its cluster's. A state under another id may be another cluster's.
-   */
+  /** Handles the refusal of a waiting server. */
   #rejoinOrStop(error: WrongStorageError): void {
-    const { options, host, files, members } = this.#parts;
-    if (!options.rejoins || !['empty', 'old copy'].includes(error.problem)) throw error;
-    host.onWarning({ kind: 'rejoins', why: error.message });
+    const { host, files } = this.#parts;
+    if (!this.#decidesToRejoin(error)) throw error;
     this.#run.replica.stop();
-    // This save goes to the file itself, because the next replica gets a new `Vouching`.
-    const state = files.state.load() as ServerState | null;
-    files.state.save({
-      ...(state ?? stateAfterDiskLoss(options.uid, members.founders)),
-      votesFrom: null,
-    });
-    this.#run = this.#createRun();
+    this.#run = this.#createRun(this.#giveUpVote(files.state.load()));
     this.#startRun();
     host.onStarted(this.#run.replica, files.state);
+  }
+
+  /** Returns whether the server answers this refusal by rejoining, and if so tells its host. */
+  #decidesToRejoin({ problem, message, mayHaveVoted }: WrongStorageError): boolean {
+    const { options, host } = this.#parts;
+    if (!options.rejoins || mayHaveVoted || !PROBLEMS_TO_REJOIN.includes(problem)) return false;
+    host.onWarning({ kind: 'rejoins', why: message });
+    return true;
+  }
+
+  /** Saves and returns the state from which the server rejoins: it has a chain, but no vote. */
+  #giveUpVote(stored: unknown): ServerState {
+    const { options, files, members } = this.#parts;
+    const kept =
+      (stored as ServerState | null) ?? stateAfterDiskLoss(options.uid, members.founders);
+    const state = { ...kept, votesFrom: null };
+    files.state.save(state);
+    return state;
   }
 }
 
 /**
- * Whether an error is caused by the saved state: one of the two classes for that, or a plain
- * `Error` while the state is restored. Any other comes from a layer, perhaps the user's own.
+ * Whether an error is caused by the saved state: a `FatalStateError`, or a plain `Error` while the
+ * state is restored. Any other comes from a layer, perhaps the user's own.
  */
 function isStateError(error: unknown, isRestoring: boolean): boolean {
-  if (error instanceof FatalStateError || error instanceof MissingStateError) return true;
+  if (error instanceof FatalStateError) return true;
   const isPlainError = isError(error) && error.constructor.name === 'Error';
   return isRestoring && isPlainError;
 }

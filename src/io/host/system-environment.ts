@@ -17,6 +17,8 @@ const MIN_MEMORY_BYTES = 4_000_000;
 export interface EnvironmentExtras extends Pick<Environment, 'leaseMs' | 'onLeaseLapsed'> {
   /** The addresses of the members. */
   readonly cluster?: Cluster;
+  /** The replica's timers, if they are not simply those of its turns. */
+  readonly timers?: Pick<Clock, 'after'>;
   /** Stops the server if a layer makes an invalid link. */
   readonly linkCheck?: LinkCheck;
   /** Called with each event of the replica. Unlike a sink, it does not turn tracing on. */
@@ -36,12 +38,13 @@ export class SystemEnvironment implements Environment {
 
   constructor(turns: Turns, messenger: Messenger, file: Storage, extras: EnvironmentExtras = {}) {
     const { cluster = [], linkCheck, leaseMs = null, onLeaseLapsed = () => {} } = extras;
+    const { timers = turns } = extras;
     const addresses = [...cluster].map(([uid, address]) => [uid, formatAddress(address)]);
     this.places = Object.fromEntries(addresses);
     this.clock = {
       now: () => performance.now(),
       wallNow: () => Date.now(),
-      after: (delayMs, callback) => turns.after(delayMs, callback),
+      after: (delayMs, callback) => timers.after(delayMs, callback),
     };
     this.messenger = messenger;
     this.storage = {

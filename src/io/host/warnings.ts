@@ -1,24 +1,20 @@
 /** The problems that need a person, but do not stop a server. */
 
 import type { Uid } from '../../composable-paxos.ts';
-import type { Doubt } from '../../layers/lost-disk/vouching.ts';
 import { UID } from '../../validation/shapes.ts';
 import type { NetworkWarning } from '../udp/udp-messenger.ts';
 import type { LapseWarning } from './lease-lapses.ts';
+import type { Wait } from './wait.ts';
 
 export type ServerWarning =
   | NetworkWarning
   /** `peer` and this server have recorded different storage ids for server `uid`. */
   | { readonly kind: 'storage ids differ'; readonly peer: Uid; readonly uid: Uid }
-  /** The server has waited for a while for `peers` to vouch for it. */
-  | { readonly kind: 'still waiting'; readonly doubt: Doubt; readonly peers: readonly Uid[] }
+  /** The server has waited for a while for its peers to vouch for it. */
+  | ({ readonly kind: 'still waiting' } & Wait)
   /** A peer has refused the server's state, so the server rejoins. */
   | { readonly kind: 'rejoins'; readonly why: string }
   | LapseWarning
-  /** Another program had changed this file, and the server has overwritten it. */
-  | { readonly kind: 'repaired'; readonly path: string }
-  /** This file had everything that its `.conflict` file had, which now has another name. */
-  | { readonly kind: 'conflict resolved'; readonly path: string; readonly renamedTo: string }
   /** Too few other servers still have their state. */
   | { readonly kind: 'rejoin stuck' }
   /** The server knows from which instance on it may vote again. */
@@ -49,6 +45,7 @@ function causesOfRejections(source: string): ServerWarning[] {
 
 /** Returns a warning's kind, with the peer that it is about. Addresses are too many to remember. */
 function topicOf(warning: ServerWarning): string {
+  if (warning.kind === 'still waiting' && warning.isAlone) return 'alone';
   if ('peer' in warning) return `${warning.kind} ${warning.peer}`;
   const isAboutPeer = 'source' in warning && UID.test(warning.source);
   return isAboutPeer ? `${warning.kind} ${warning.source}` : warning.kind;

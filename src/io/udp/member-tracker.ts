@@ -68,6 +68,11 @@ export class MemberTracker {
     this.#receiver = receiver;
   }
 
+  /** Whether the members of the cluster can change. */
+  get hasMembers(): boolean {
+    return this.#receiver?.members !== undefined;
+  }
+
   /** Returns the members whose protocol version is known to be below `minVersion`. */
   olderThan(minVersion: number): readonly Uid[] {
     const members = this.#members;

@@ -9,6 +9,8 @@ import type { Vouching } from '../../layers/lost-disk/vouching.ts';
 const UNREADABLE_IDS = /[ \t]\n$/;
 
 export class PeerCheck {
+  /** Whether a client has needed this server's vote during the wait. */
+  hasKeptClientWaiting = false;
   readonly #vouching: Vouching;
   readonly #onDisagreement: (peer: Uid, uid: Uid) => void;
 
@@ -30,6 +32,13 @@ export class PeerCheck {
   /** Returns this server's claim, for an outgoing message. */
   claim(): Claim {
     return this.#vouching.claim();
+  }
+
+  /** Returns the name of a datagram's sender if that server knows this one's id, or else null. */
+  findAcquaintance(fields: DatagramFields): Uid | null {
+    const claim = readClaim(fields);
+    if (claim === null || typeof claim === 'string') return null;
+    return this.#vouching.isKnownTo(claim) ? claim.uid : null;
   }
 
   /** Handles a query or a report. Returns why it is invalid, or null. Throws if we must stop. */

@@ -85,6 +85,8 @@ export class UdpMessenger implements Messenger {
   #linkCheck: LinkCheck | null = null;
   /** The latest message of each type that the replica has sent while the server waits. */
   readonly #held = new Map<string, () => void>();
+  /** Delivers each value that a client has sent, without waiting for a reply, in that time. */
+  readonly #heldValues: (() => void)[] = [];
   /** The cluster's name, cached because `receiver.cluster` rebuilds it on every call. */
   #clusterName: string | null = null;
   #seq = 0;
@@ -121,6 +123,7 @@ export class UdpMessenger implements Messenger {
       return this.#reject(arrival.source, isSealed(body) ? NO_KEY_REASON : parsed.rejected);
     }
     const { fields } = parsed;
+    if (this.#meetNewMember(peer, fields, source)) return;
     if (isStorageMessage(fields)) return this.#receiveStorageMessage({ ...arrival, fields });
     this.#decodeAndDeliver(this.#receiver, { ...arrival, fields });
   }
@@ -142,8 +145,7 @@ export class UdpMessenger implements Messenger {
     if (peer === null) {
       if (isClientMessage(message)) {
         this.#turns.trace({ event: 'receive', from: null, seq, message });
-        const refusal = refusalWhileWaiting(message, this.waitsFor());
-        if (refusal !== null) return this.reply(client, refusal);
+        if (this.#isWaiting && this.#holdOrRefuse(client, message)) return;
         return receiver.receiveFromClient(client, message);
       }
       this.#transport.addressBook.refreshAll(); // a peer may have moved
@@ -231,6 +233,7 @@ export class UdpMessenger implements Messenger {
       ...this.#listener,
       own: listenAddresses,
       checksSenders: true,
+      mayMeetServers: () => this.#hasMembers,
       lookup: options.lookup ?? systemLookup,
       envelope: createEnvelope(options.protection?.key ?? null, uid),
       isLoopbackOnly: this.#isLoopbackOnly,
@@ -293,6 +296,7 @@ export class UdpMessenger implements Messenger {
     this.#tracker?.follow(receiver);
     this.#clusterName = receiver.cluster;
     this.#held.clear();
+    this.#heldValues.length = 0;
     this.#checkListenAddress();
   }
 
@@ -312,10 +316,38 @@ export class UdpMessenger implements Messenger {
     return this.#peerCheck?.isWaiting === true;
   }
 
-  /** Sends what was held during the wait, so that the replica need not wait for its timers. */
-  sendHeldMessages(): void {
+  /** Returns false if a server that waits can handle the client's message at once. */
+  #holdOrRefuse(client: ClientAddress, message: ClientMessage): boolean {
+    const refusal = refusalWhileWaiting(message, this.waitsFor());
+    if (refusal !== null) this.reply(client, refusal);
+    else if (message.type !== 'propose') return false;
+    else if (this.#heldValues.length === MAX_HELD_VALUES) this.#reject(client, TOO_MANY_HELD);
+    else this.#heldValues.push(() => this.#receiver?.receiveFromClient(client, message));
+    if (this.#peerCheck !== null) this.#peerCheck.hasKeptClientWaiting = true;
+    return true;
+  }
+
+  /** Sends and delivers what was held during the wait. */
+  releaseHeldMessages(): void {
     for (const send of this.#held.values()) send();
     this.#held.clear();
+    for (const deliver of this.#heldValues.splice(0)) deliver();
+  }
+
+  /**
+   * Takes the address of a member that has joined while this server was down, and returns true.
+   * The members that this server knows may all be gone, so no other server need ever tell it.
+   */
+  #meetNewMember(peer: Uid | null, fields: DatagramFields, source: Address): boolean {
+    if (!this.#hasMembers || Object(fields['storageIds']).uid === peer) return false;
+    const uid = this.#peerCheck?.findAcquaintance(fields) ?? this.#uid;
+    if (uid === this.#uid || this.#transport.addressBook.has(uid)) return false;
+    this.setAddresses(new Map([[uid, source]]));
+    return true;
+  }
+
+  get #hasMembers(): boolean {
+    return this.#tracker?.hasMembers === true;
   }
 
   /** Sends a query or a report, without a trace event. */
@@ -495,6 +527,8 @@ const NOT_UNDERSTOOD = 'this server does not understand the request';
 /** An upper bound for the other fields of an accept message plus its envelope. */
 const ACCEPT_OVERHEAD_BYTES = 512;
 const STARTUP_LOOKUP_TIMEOUT_MS = 1_000;
+const MAX_HELD_VALUES = 1_000;
+const TOO_MANY_HELD = `${MAX_HELD_VALUES} values already wait until this server may vote`;
 
 /** Whether an authenticated accept message with this link fits into `maxBytes`. */
 export function isShortEnough(link: Link, maxBytes: number): boolean {

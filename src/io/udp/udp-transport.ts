@@ -51,6 +51,8 @@ export interface TransportOptions extends Omit<AddressBookOptions, 'now'>, Trans
    * then fragmented only if the operating system refuses to send it whole.
    */
   readonly isLoopbackOnly?: boolean;
+  /** Tests whether an unknown server that has the key may send. It arrives like a client. */
+  readonly mayMeetServers?: () => boolean;
 }
 
 /** The maximum number of clients for which fragmentation state is kept. The oldest is evicted. */
@@ -182,10 +184,11 @@ export class UdpTransport {
     const address = formatAddress(from);
     const serverAtAddress = addressBook.ownerOf(address);
     const source = serverAtAddress ?? address;
-    const unsealed = this.#options.envelope.open(
-      bytes,
-      (sender) => addressBook.has(sender) || (serverAtAddress === null && isClientName(sender)),
-    );
+    const unsealed = this.#options.envelope.open(bytes, (sender) => {
+      if (addressBook.has(sender)) return true;
+      if (isClientName(sender)) return serverAtAddress === null;
+      return this.#options.mayMeetServers?.() === true;
+    });
     if ('rejected' in unsealed) return { source, ...unsealed };
     if ('answers' in unsealed) {
       // This is a handshake. Send errors are ignored: the next datagram triggers the handshake
@@ -195,7 +198,8 @@ export class UdpTransport {
     }
     const { body } = unsealed;
     const client = unsealed.from === null ? address : `${address}/${unsealed.from}`;
-    const peer = addressBook.has(unsealed.from ?? '') ? unsealed.from : serverAtAddress;
+    const sender = unsealed.from ?? serverAtAddress;
+    const peer = addressBook.has(sender ?? '') ? sender : null;
     if (peer !== null) addressBook.recordMessageFrom(peer, from);
     return this.#reassemble({ body, peer, client, source });
   }

@@ -18,19 +18,16 @@ type StoredCounts = NonNullable<ServerState['saves']>;
 
 export class SaveCounts {
   /** How often this server's state has been saved. */
-  own = 0;
+  own: number;
   readonly #uid: Uid;
   readonly #heard = new Map<Uid, { readonly id: StorageId; readonly count: number }>();
 
-  constructor(uid: Uid) {
+  constructor(uid: Uid, stored: StoredCounts) {
     this.#uid = uid;
-  }
-
-  restore(stored: StoredCounts): void {
-    this.own = stored[this.#uid] ?? 0;
+    this.own = stored[uid] ?? 0;
     for (const [key, count] of Object.entries(stored)) {
-      const [uid = '', id] = key.split(' ');
-      if (id !== undefined) this.hear(uid, id, count);
+      const [peer = '', id] = key.split(' ');
+      if (id !== undefined) this.hear(peer, id, count);
     }
   }
 

@@ -1,13 +1,15 @@
-/** The wire form of storage ids: the field `storageIds`, and the two messages of `vouching.ts`. */
+/** Validates the field `storageIds` of datagrams and states, and the messages of `vouching.ts`. */
 
 import type { DatagramFields } from '../../datagrams.ts';
-import { isCount, isDigest } from '../../fields.ts';
+import { isCount, isDigest, isSaveCounts } from '../../fields.ts';
 import { describeMismatch, withExpectedText } from '../../validation/mismatch.ts';
 import {
   ANY_UID,
   isBoolean,
   isListOf,
+  isObjectOf,
   isObjectWithAtLeast,
+  isRecord,
   isRecordByUid,
   isStringMatching,
   isUid,
@@ -16,20 +18,36 @@ import {
   orNull,
   validateKnownFields,
 } from '../../validation/shapes.ts';
-import { type StorageIds, UNKNOWN_ID } from './id-record.ts';
+import type { StateOutline, StorageIds } from './id-record.ts';
 import type { Claim } from './storage-ids.ts';
 import type { StorageMessage } from './vouching.ts';
 
-const STORAGE_ID = '[0-9a-f]{8}|r[1-9][0-9]{0,15}';
-const EXPECTED_ID = 'a storage id like "1a2b3c4d"';
 /** A claim lists only voters, and a cluster has at most this many. */
 const MAX_CLAIMED_PEERS = 9;
 
-export const isStorageId = isStringMatching(new RegExp(`^(?:${STORAGE_ID})$`), EXPECTED_ID);
-/** Matches the ids that a server has recorded for its peers. */
-export const isStorageIds = isRecordByUid(
-  isStringMatching(new RegExp(`^(?:${STORAGE_ID}|${UNKNOWN_ID})$`), EXPECTED_ID),
+export const isStorageId = isStringMatching(
+  /^(?:[0-9a-f]{8}|r[1-9][0-9]{0,15})$/,
+  'a storage id like "1a2b3c4d"',
 );
+export const isStorageIds = isRecordByUid(isStorageId);
+const isCounts = isRecordByUid(isCount);
+export const KNOWN_IDS_SCHEMA = { id: isStorageId, peers: isStorageIds, moves: isCounts };
+const isKnownIds = isObjectOf(KNOWN_IDS_SCHEMA);
+
+/**
+ * Returns the outline of a state as it was loaded, or null if there is no state. Leaves out an
+ * invalid field: it is for the replica to refuse the state.
+ */
+export function readOutline(stored: unknown): StateOutline | null {
+  if (!isRecord(stored)) return null;
+  const { instanceNumber, votesFrom, saves, storageIds } = stored;
+  return {
+    instanceNumber: isCount(instanceNumber) ? instanceNumber : 1,
+    votesFrom: votesFrom === null || isCount(votesFrom) ? votesFrom : 1,
+    saves: isSaveCounts(saves) ? saves : {},
+    storageIds: isKnownIds(storageIds, ANY_UID) ? storageIds : undefined,
+  };
+}
 
 const isClaim = isObjectWithAtLeast({
   uid: isUid,
@@ -39,10 +57,9 @@ const isClaim = isObjectWithAtLeast({
     (value: unknown, uids: KnownServers): value is StorageIds =>
       isStorageIds(value, uids) && Object.keys(value).length <= MAX_CLAIMED_PEERS,
   ),
-  saves: isRecordByUid(isCount),
+  saves: isCounts,
+  moves: orMissing(isCounts),
   isNew: orMissing(isBoolean),
-  predatesId: orMissing(isBoolean),
-  olderPeers: orMissing(isListOf(isUid)),
 });
 
 /** Returns the claim in a datagram, null if it has none, or else why the claim is invalid. */
@@ -55,6 +72,7 @@ export function readClaim({ storageIds }: DatagramFields): Claim | null | string
 const STORAGE_MESSAGE_SCHEMA = {
   question: orMissing(isDigest),
   storageIds: isClaim,
+  isMove: orMissing(isBoolean),
   voters: orMissing(isObjectWithAtLeast({ uids: isListOf(isUid), instanceNumber: isCount })),
 };
 

@@ -3,15 +3,16 @@
  *
  * Each server draws a random *storage id* at its first start. Every datagram between servers
  * carries a `Claim`: the sender's name and id, the ids that the sender has recorded for the other
- * voters, and the save counts of `save-counts.ts`. The receiver checks the claim before its replica
- * sees the message:
+ * voters, and for each of these servers its count of saves and of moves. The receiver checks the
+ * claim before its replica sees the message:
  *
- *   1. If the sender's id is not the one recorded for it, the message is dropped.
- *   2. If the claim lists another id for the receiver, or a higher save count, the receiver stops.
+ *   1. If the sender's id is not the one recorded for it, or if the sender has made fewer moves,
+ *      the message is dropped.
+ *   2. If the claim lists another id for the receiver, or a higher count, the receiver stops.
  *   3. If the claim and the receiver's record differ on a third server's id, the message is
  *      dropped.
- *   4. Otherwise the receiver records all new ids, durably, and only then lets its replica handle
- *      the message, for example count it as a vote.
+ *   4. Otherwise the receiver records all new ids and moves, durably, and only then lets its
+ *      replica handle the message, for example count it as a vote.
  *
  * These rules act only when a server meets a peer that remembers it. `vouching.ts` makes a server
  * with a doubtful state meet all its peers before it votes.
@@ -29,28 +30,26 @@ import type { Uid } from '../../composable-paxos.ts';
 import { REASON } from '../../reasons.ts';
 import { FatalStateError } from '../../validation/cluster-check.ts';
 import {
+  type Counts,
   generationOf,
   type IdRecord,
-  type IdStorage,
-  isNewerId,
   type StorageId,
   type StorageIds,
-  UNKNOWN_ID,
 } from './id-record.ts';
-import type { SaveCounts } from './save-counts.ts';
+import type { StampedState } from './stamped-state.ts';
 
-/** What a datagram says about storage ids. `IdRecord` explains the optional fields. */
+/** What a datagram says about storage ids. */
 export interface Claim {
   readonly uid: Uid;
   /** Null if the sender has no vote. */
   readonly id: StorageId | null;
   readonly peers: StorageIds;
-  /** The save counts of the sender and of its `peers`. A missing count is 0. */
-  readonly saves: Readonly<Record<Uid, number>>;
+  /** The save counts of the sender and of its `peers`. */
+  readonly saves: Counts;
+  /** How often the sender and its `peers` have moved. It is left out if none of them has. */
+  readonly moves?: Counts;
   /** Also set while the sender begins to rejoin: it remembers as little as a new server. */
   readonly isNew?: boolean;
-  readonly predatesId?: boolean;
-  readonly olderPeers?: readonly Uid[];
 }
 
 /** What the check needs to know of a replica. */
@@ -73,95 +72,80 @@ export interface Conflict {
 
 const STORAGE_PROBLEMS = {
   /** The server is new, but its peer knows an earlier server of this name. */
-  empty: `it began with an empty directory, but PEER ${REASON.remembersState}`,
-  'old copy': 'its state is an old copy: PEER has seen a later one',
-  'other state': "this server's state was lost or replaced: PEER knows it by another storage id",
-  replaced: 'its state is outdated: PEER knows that it has rejoined with other files since',
-  'missing id': 'its state may be intact, but its storage id was missing: PEER knows it by another',
+  empty: `it began with an empty directory, but WITNESS ${REASON.remembersState}`,
+  'old copy': 'its state is an old copy: WITNESS has seen a later one',
+  'left behind': 'its state is outdated: WITNESS knows that it has run from a later copy since',
+  'other state': "this server's state was lost or replaced: WITNESS knows it by another storage id",
+  replaced: 'its state is outdated: WITNESS knows that it has rejoined with other files since',
 };
 export type StorageProblem = keyof typeof STORAGE_PROBLEMS;
 
-/** Stops a server because a peer remembers votes that its state may lack. */
+/** Stops a server because a witness remembers votes that its state may lack. */
 export class WrongStorageError extends FatalStateError {
   readonly problem: StorageProblem;
-  readonly peer: Uid;
-  /** The id that `peer` has recorded for this server. */
-  readonly recordedId: StorageId;
+  /** A peer's name, or words for the server's own record. */
+  readonly witness: string;
   /** False if the server was still waiting. Otherwise there may be two histories. */
-  mayHaveVoted = true;
+  mayHaveVoted: boolean;
 
-  constructor(problem: StorageProblem, peer: Uid, recordedId: StorageId) {
-    super(STORAGE_PROBLEMS[problem].replace('PEER', peer));
+  constructor(problem: StorageProblem, witness: string, mayHaveVoted = true) {
+    super(STORAGE_PROBLEMS[problem].replace('WITNESS', witness));
     this.problem = problem;
-    this.peer = peer;
-    this.recordedId = recordedId;
+    this.witness = witness;
+    this.mayHaveVoted = mayHaveVoted;
   }
 }
 
-/** Applies the four rules above for one server, and keeps its `IdRecord`. */
+/** Applies the four rules above for one server. */
 export class StorageIdCheck {
   readonly #voter: Voter;
-  readonly #storage: IdStorage;
-  readonly #counts: SaveCounts;
-  #record: IdRecord;
-  #isSaved: boolean;
+  readonly #state: StampedState;
   /** The peers that reject this server's id, and whose ids this server rejects too. */
   readonly #mutuallyRefusing = new Set<Uid>();
 
-  constructor(
-    voter: Voter,
-    storage: IdStorage,
-    counts: SaveCounts,
-    { record, isSaved }: { readonly record: IdRecord; readonly isSaved: boolean },
-  ) {
+  constructor(voter: Voter, state: StampedState) {
     this.#voter = voter;
-    this.#storage = storage;
-    this.#counts = counts;
-    this.#record = record;
-    this.#isSaved = isSaved;
+    this.#state = state;
   }
 
-  get record(): IdRecord {
-    return this.#record;
-  }
-
-  /** Changes the record, and returns once it is on disk. With no change, it saves what is due. */
-  save(change?: Partial<IdRecord>): void {
-    if (change !== undefined) this.#update(change);
-    if (!this.#record.hasState && this.#storage.hasState) this.#update({ hasState: true });
-    if (this.#isSaved) return;
-    if (this.#record.hasState) this.#storage.copy?.save(this.#record);
-    this.#storage.save(this.#record);
-    this.#isSaved = true;
+  /** The id under which this server votes, or will vote; null until a rejoin has decided it. */
+  get id(): StorageId | null {
+    const { votesFrom } = this.#voter;
+    if (votesFrom === null) return null;
+    return votesFrom === 1 ? this.#state.record.id : `r${votesFrom}`;
   }
 
   /** Returns the claim for an outgoing message. */
-  claim(): Claim {
-    const { uids, isAllowedToVote } = this.#voter;
-    const recorded = Object.entries(this.#record.peers).filter(([uid]) => uids.includes(uid));
-    return this.#claimOf(isAllowedToVote ? this.#id : null, recorded);
-  }
-
-  /** Returns the claim with which this server asks its peers to vouch for it. */
-  claimOfSelf(): Claim {
-    return this.#claimOf(this.#id, []);
+  claim(id = this.#voter.isAllowedToVote ? this.id : null): Claim {
+    const { uids } = this.#voter;
+    const recorded = Object.entries(this.#state.record.peers).filter(([uid]) => uids.includes(uid));
+    return this.#claimOf(id, recorded);
   }
 
   /** Returns a claim that tells `peer` what this server has recorded of it. */
-  claimAbout(peer: Uid, recorded = this.#record.peers[peer]): Claim {
-    const hasVote = this.#voter.isAllowedToVote && !this.#record.isNew;
-    return this.#claimOf(hasVote ? this.#id : null, recorded ? [[peer, recorded]] : []);
+  claimAbout(peer: Uid, recorded = this.#state.record.peers[peer]): Claim {
+    const hasVote = this.#voter.isAllowedToVote && !this.#state.record.isNew;
+    return this.#claimOf(hasVote ? this.id : null, recorded ? [[peer, recorded]] : []);
   }
 
   /**
-   * Answers a peer's `claimOfSelf`. If the peer is new, and no earlier one of its name is known,
-   * first records its id, so that the next empty server of that name is refused.
+   * Answers the claim of a waiting peer. If the peer is new, and no earlier one of its name is
+   * known, first records its id, so that the next empty server of that name is refused.
    */
   vouchFor({ uid, id, isNew }: Claim): Claim {
-    const { peers, newPeers } = this.#record;
-    if (!isNew || id === null || uid in peers) return this.claimAbout(uid);
-    if (!(uid in newPeers)) this.save({ newPeers: { ...newPeers, [uid]: id } });
-    return this.claimAbout(uid, newPeers[uid] === id ? undefined : newPeers[uid]);
+    if (!isNew || id === null) return this.claimAbout(uid);
+    const { record } = this.#state;
+    if (!(uid in record.peers || uid in record.newPeers)) {
+      this.#state.update({ newPeers: { ...record.newPeers, [uid]: id } });
+    }
+    return this.claimAbout(uid, earlierIdOf(record, uid, id));
+  }
+
+  /** Records a peer's move, unless that peer has voted with other files in the meantime. */
+  recordMove(claim: Claim): void {
+    const { uid, id, saves } = claim;
+    if (id === null || whyOutdated(this.#state.record, claim) !== null) return;
+    if ((saves[uid] ?? 0) >= this.#state.counts.of(uid, id)) this.#learn(uid, id, claim);
   }
 
   /**
@@ -175,11 +159,9 @@ export class StorageIdCheck {
 
     if (claim.id !== null) this.#learn(from, claim.id, claim);
     for (const [uid, id] of Object.entries(claim.peers)) {
-      // Only a server's own claim can replace `UNKNOWN_ID`, never the report of a third server.
-      const needsOwnClaim = id === UNKNOWN_ID || this.#record.peers[uid] === UNKNOWN_ID;
-      if (uid !== this.#voter.uid && !needsOwnClaim) this.#learn(uid, id, claim);
+      if (uid !== this.#voter.uid) this.#learn(uid, id, claim);
     }
-    this.save();
+    this.#state.saveRecord();
     return null;
   }
 
@@ -194,7 +176,8 @@ export class StorageIdCheck {
       };
     }
     const refusal = this.#refusalIn(claim);
-    if (acceptsId(claim, this.#voter.uid, this.#record.peers[from])) {
+    const why = whyOutdated(this.#state.record, claim);
+    if (why === null) {
       if (refusal !== null) throw refusal;
       this.#mutuallyRefusing.delete(from);
       return null;
@@ -205,92 +188,86 @@ export class StorageIdCheck {
     if (refusal !== null && this.#mutuallyRefusing.add(from).size >= this.#voter.quorum) {
       throw refusal;
     }
-    return {
-      uid: from,
-      why: `${from} has voted before with another state: its storage id has changed`,
-    };
-  }
-
-  /** The id under which this server votes, or will vote; null until a rejoin has decided it. */
-  get #id(): StorageId | null {
-    const { votesFrom } = this.#voter;
-    if (votesFrom === null) return null;
-    return votesFrom === 1 ? this.#record.id : `r${votesFrom}`;
+    return { uid: from, why };
   }
 
   #claimOf(id: StorageId | null, recorded: readonly (readonly [Uid, StorageId])[]): Claim {
-    this.save(); // a peer may record the id, so it must survive a crash here
+    this.#state.saveRecord(); // a peer may record the id, so it must survive a crash here
     const { uid, votesFrom } = this.#voter;
-    const { predatesId, olderPeers } = this.#record;
-    const isNew = this.#record.isNew || votesFrom === null;
-    const saves = { [uid]: this.#counts.own };
-    for (const [peer, peerId] of recorded) saves[peer] = this.#counts.of(peer, peerId);
+    const { record, counts } = this.#state;
+    const isNew = record.isNew || votesFrom === null;
+    const saves = { [uid]: counts.own };
+    for (const [peer, peerId] of recorded) saves[peer] = counts.of(peer, peerId);
+    const moves = Object.entries(record.moves).filter(([server]) => server in saves);
     return {
       uid,
       id,
       peers: Object.fromEntries(recorded),
       saves,
+      ...(moves.length > 0 && { moves: Object.fromEntries(moves) }),
       ...(isNew && { isNew }),
-      ...(predatesId && { predatesId }),
-      ...(olderPeers.length > 0 && { olderPeers }),
     };
   }
 
   /** Applies rule 2. Returns null if the claim agrees with this server's state. */
-  #refusalIn({ uid: peer, peers, saves }: Claim): WrongStorageError | null {
+  #refusalIn({ uid: peer, peers, saves, moves }: Claim): WrongStorageError | null {
     const { uid } = this.#voter;
-    const { isNew, predatesId, olderPeers } = this.#record;
-    const id = this.#id;
+    const { record, counts } = this.#state;
+    const { id } = this;
     const recorded = peers[uid];
     if (id === null || recorded === undefined) return null;
-    if (isNew) return new WrongStorageError('empty', peer, recorded);
+    if (record.isNew) return new WrongStorageError('empty', peer);
     if (recorded === id) {
-      const isLatest = (saves[uid] ?? 0) <= this.#counts.own;
-      return isLatest ? null : new WrongStorageError('old copy', peer, recorded);
+      if ((saves[uid] ?? 0) > counts.own) return new WrongStorageError('old copy', peer);
+      const hasMovedOn = (moves?.[uid] ?? 0) > (record.moves[uid] ?? 0);
+      return hasMovedOn ? new WrongStorageError('left behind', peer) : null;
     }
-    if (acceptsId({ id, predatesId, olderPeers }, peer, recorded)) return null;
-    if (generationOf(recorded) > generationOf(id))
-      return new WrongStorageError('replaced', peer, recorded);
-    // After a rejoin, the peer knows a later state than this one.
-    const mayBeSameState = predatesId && recorded !== UNKNOWN_ID && generationOf(recorded) === 1;
-    return new WrongStorageError(mayBeSameState ? 'missing id' : 'other state', peer, recorded);
+    if (generationOf(id) > generationOf(recorded)) return null;
+    const hasRejoined = generationOf(recorded) > generationOf(id);
+    return new WrongStorageError(hasRejoined ? 'replaced' : 'other state', peer);
   }
 
   /** Applies rule 3. Returns null if the claim agrees with the ids recorded for third servers. */
   #conflictAboutOthers({ peers }: Claim): Conflict | null {
     for (const [uid, claimedId] of Object.entries(peers)) {
-      const recordedId = this.#record.peers[uid] ?? claimedId;
-      if (recordedId === claimedId || recordedId === UNKNOWN_ID || claimedId === UNKNOWN_ID)
-        continue;
+      const recordedId = this.#state.record.peers[uid] ?? claimedId;
+      if (recordedId === claimedId) continue;
       if (generationOf(recordedId) !== generationOf(claimedId)) continue;
       return { uid, why: `it knows ${uid} with a different state than I do, so I ignore it` };
     }
     return null;
   }
 
-  /** Notes the id and the save count of a peer, unless a newer id is known. */
-  #learn(uid: Uid, id: StorageId, { saves }: Claim): void {
-    if (isNewerId(id, this.#record.peers[uid])) {
-      const { [uid]: _, ...newPeers } = this.#record.newPeers;
-      this.#update({ peers: { ...this.#record.peers, [uid]: id }, newPeers });
-    }
-    if (this.#record.peers[uid] === id) this.#counts.hear(uid, id, saves[uid] ?? 0);
-  }
-
-  #update(change: Partial<IdRecord>): void {
-    this.#record = { ...this.#record, ...change };
-    this.#isSaved = false;
+  /** Notes the id and the counts of a peer, unless a newer id is known. */
+  #learn(uid: Uid, id: StorageId, claim: Claim): void {
+    const { record, counts } = this.#state;
+    const recorded = record.peers[uid];
+    const isNewerId = recorded === undefined || generationOf(id) > generationOf(recorded);
+    if (!isNewerId && id !== recorded) return;
+    counts.hear(uid, id, claim.saves[uid] ?? 0);
+    const moveCount = claim.moves?.[uid] ?? 0;
+    if (!isNewerId && moveCount <= (record.moves[uid] ?? 0)) return;
+    const { [uid]: _newId, ...newPeers } = record.newPeers;
+    const { [uid]: _moves, ...otherMoves } = record.moves;
+    const moves = moveCount > 0 ? { ...otherMoves, [uid]: moveCount } : otherMoves;
+    this.#state.update({ peers: { ...record.peers, [uid]: id }, moves, newPeers });
   }
 }
 
-/** Returns whether the server `recorder`, which has `recorded` an id for a peer, accepts its id. */
-function acceptsId(
-  { id, predatesId, olderPeers }: Pick<Claim, 'id' | 'predatesId' | 'olderPeers'>,
-  recorder: Uid,
-  recorded: StorageId | undefined,
-): boolean {
-  if (id === null || recorded === undefined || recorded === id) return true;
-  if (generationOf(id) > generationOf(recorded)) return true;
-  // With no id to compare, the claim must show why `recorder` has none for this state.
-  return recorded === UNKNOWN_ID && Boolean(predatesId || olderPeers?.includes(recorder));
+/** Applies rule 1: returns why this record shows a claim's sender to be outdated, or null. */
+export function whyOutdated(record: IdRecord, { uid, id, moves }: Claim): string | null {
+  const recorded = record.peers[uid];
+  if (id === null || recorded === undefined) return null;
+  if (id === recorded) {
+    const hasMovedOn = (record.moves[uid] ?? 0) > (moves?.[uid] ?? 0);
+    return hasMovedOn ? `${uid} runs from files that it has left behind in a move` : null;
+  }
+  if (generationOf(id) > generationOf(recorded)) return null;
+  return `${uid} has voted before with another state: its storage id has changed`;
+}
+
+/** Returns the id of an earlier server `uid` in this record, given the `id` of a new one. */
+export function earlierIdOf(record: IdRecord, uid: Uid, id: StorageId): StorageId | undefined {
+  const { peers, newPeers } = record;
+  return peers[uid] ?? (newPeers[uid] === id ? undefined : newPeers[uid]);
 }

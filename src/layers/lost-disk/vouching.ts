@@ -7,29 +7,30 @@
  * to the answer. While it waits, its replica sends and receives no message, as in a partition.
  *
  * **Why every peer?** The one peer that remembers a lost vote may be the one that is down. A quorum
- * of servers that remember nothing looks exactly like a new cluster.
+ * of servers that remember nothing looks exactly like a new cluster. (On one machine, a peer that
+ * is down can answer by its files: see `shared-directory.ts`.)
  *
  * **An empty directory.** A peer records a new server's id before it vouches. So every voter's id
  * is on the disk of every other founder, and any one of them refuses a second empty server of that
  * name. Only the founding needs all servers.
  *
- * **A copy** has the right id, but its *stamp* has changed. A peer that has heard a higher save
- * count refuses it. Its count stands still while it waits, so it cannot overtake that witness.
- *
- * **What stays unseen:** a state that goes back with its stamp untouched, while its witnesses are
- * down; a lost vote whose count no peer has kept; and an operator who lowers the wait by mistake.
+ * **A copy** has the right id, but not the stamp of `stamped-state.ts`. A peer that has heard a
+ * higher save count refuses it. Its count stands still while it waits, so it cannot overtake that
+ * witness. If all peers vouch, the server has *moved*, and its original files must never vote
+ * again. So it counts the move, and waits a second time, until every peer has recorded that count.
+ * The first wait records nothing, or an old copy would lock out the latest files.
  */
 
-import type { Uid } from '../../composable-paxos.ts';
-import type { Clock, Storage, Timer } from '../../environment.ts';
-import { isSaveCounts } from '../../fields.ts';
-import type { ServerState } from '../../state.ts';
-import { isRecord } from '../../validation/shapes.ts';
-import { ANY_STAMP, findRecord, type IdStorage, randomId } from './id-record.ts';
-import { SaveCounts } from './save-counts.ts';
+import { quorumOf, type Uid } from '../../composable-paxos.ts';
+import type { Storage, Timer } from '../../environment.ts';
+import { MissingStateError, type ServerState } from '../../state.ts';
+import { findRecord, type IdRecord, randomId, type StateOutline } from './id-record.ts';
+import { answerByFiles, type PeerFiles } from './shared-directory.ts';
+import { type RecordHost, StampedState } from './stamped-state.ts';
 import {
   type Claim,
   type Conflict,
+  earlierIdOf,
   StorageIdCheck,
   type Voter,
   WrongStorageError,
@@ -47,6 +48,8 @@ export interface StorageMessage {
   readonly type: 'storage_query' | 'storage_report';
   readonly question?: string | undefined;
   readonly storageIds: Claim;
+  /** In a query: all peers have vouched for a copy, and are now asked to record its move. */
+  readonly isMove?: boolean | undefined;
   /** In a report: the voters that its sender knows. A copy may have missed a change of members. */
   readonly voters?: Voters | undefined;
 }
@@ -57,154 +60,130 @@ type Voters = Pick<Voter, 'uids' | 'instanceNumber'>;
 /** Why a server cannot trust its state. */
 export type Doubt = 'new' | 'copy';
 
-export interface VouchingHost {
-  readonly clock: Pick<Clock, 'after'>;
+/** What a server has found in its two files. */
+export interface FoundFiles {
+  readonly record: IdRecord | null;
+  readonly state: StateOutline | null;
+}
+
+export interface VouchingHost extends RecordHost {
+  readonly peerFiles: PeerFiles;
+  /** Whether the cluster has just let this server in. Its log shows that the name is new. */
+  readonly isJoining: boolean;
   /** A number from 0 up to 1. */
   random(): number;
   /** Sends a datagram, which may be lost. */
   send(to: Uid, message: StorageMessage): void;
-  /** Whether a quorum is enough: this server and those that have `vouched`, without the others. */
-  isQuorumEnough(doubt: Doubt, vouched: readonly Uid[], missing: readonly Uid[]): boolean;
-  /** Called when the wait has ended, and the server may vote. */
-  onVouched(): void;
+  /** Returns every server whose address is known. Any of them may know of later voters. */
+  reachable(): readonly Uid[];
+  /** Whether the operator has ruled out this doubt, so that the word of a quorum is enough. */
+  isQuorumEnough(doubt: Doubt): boolean;
+  /** Called when the wait has ended. `isFounding` if none of the servers has saved anything. */
+  onVouched(isFounding: boolean): void;
   /** Called if a peer refuses the server while it waits. It must stop the replica, or throw. */
   onRefused(error: WrongStorageError): void;
-  /** Whether the cluster has just let this server in. Its log shows that the name is new. */
-  readonly isJoining: boolean;
 }
 
 export class Vouching {
-  /** Whether the directory had neither a state nor an id of this server. */
-  readonly isFirstStart: boolean;
   readonly #voter: Voter;
-  readonly #ids: IdStorage;
   readonly #host: VouchingHost;
-  readonly #counts: SaveCounts;
+  readonly #state: StampedState;
   readonly #check: StorageIdCheck;
-  readonly #question: string;
   #doubt: Doubt | null = null;
-  #hasStamped = false;
+  #isMoving = false;
+  #isFounding = false;
+  #isStopped = false;
+  #question = '';
   /** The latest voters that a peer has reported, if they are later than this server's own. */
   #laterVoters: Voters | null = null;
   readonly #vouched = new Set<Uid>();
+  /** The peers that keep no ids, and so have nothing to remember. */
+  readonly #peersWithoutIds = new Set<Uid>();
   /** The peers that were asked out of turn since the last query to all. */
   readonly #askedAgain = new Set<Uid>();
+  /** Whether files may answer for silent peers. A running peer should record a move itself. */
+  #mayAskFiles = false;
   #queryTimer: Timer | null = null;
 
-  /** Loads the ids, and writes nothing. Throws if they are damaged. */
-  constructor(voter: Voter, ids: IdStorage, host: VouchingHost) {
+  /**
+   * Decides whether to trust the files, and writes nothing. Throws a `MissingStateError` or a
+   * `WrongStorageError` if the directory itself shows that the state is not the latest.
+   */
+  constructor(voter: Voter, { record: found, state }: FoundFiles, host: VouchingHost) {
     this.#voter = voter;
-    this.#ids = ids;
     this.#host = host;
-    const found = findRecord(ids, () => host.random());
-    this.isFirstStart = found.isEmpty;
-    this.#counts = new SaveCounts(voter.uid);
-    this.#check = new StorageIdCheck(voter, ids, this.#counts, found);
-    this.#question = randomId(() => host.random());
+    const record = findRecord(voter.uid, found, state, () => host.random());
+    if (state === null && record.hasState) throw new MissingStateError();
+    this.#state = new StampedState(voter.uid, record, state, host);
+    this.#check = new StorageIdCheck(voter, this.#state);
+    if (state?.votesFrom === null || host.isJoining) {
+      // The server has no vote to misuse. It counts on, so that its earlier states stay outdated.
+      this.#state.counts.own = Math.max(this.#state.counts.own, record.saves);
+    } else {
+      this.#checkDirectory();
+      if (!record.isOriginal) this.#doubt = record.isNew ? 'new' : 'copy';
+    }
+    if (this.#doubt === null) this.#trustFiles();
+    this.#isFounding = this.#doubt === 'new';
   }
 
-  /** Whether this server has never had a vote. */
-  get isNew(): boolean {
-    return this.#check.record.isNew;
-  }
-
-  /** Why the server waits; null if it does not. Known once the replica has loaded its state. */
+  /** Why the server waits; null if it does not. */
   get doubt(): Doubt | null {
     return this.#doubt;
   }
 
   /** The peers whose word is missing. */
   get waitsFor(): readonly Uid[] {
-    if (this.#doubt === null) return [];
-    return this.#voters.uids.filter((uid) => uid !== this.#voter.uid && !this.#vouched.has(uid));
-  }
-
-  /** Whether another program has changed the stamp of a server that trusts its files. */
-  get hasStampChanged(): boolean {
-    const stamp = this.#ids.readStamp();
-    return this.#doubt === null && stamp !== null && stamp !== this.#check.record.stamp;
+    if (this.#doubt === null || this.#isStopped) return [];
+    return this.#voters.uids.filter((uid) => !this.#hasVouched(uid));
   }
 
   get #voters(): Voters {
     return this.#laterVoters ?? this.#voter;
   }
 
-  /** Loads the replica's state, and decides whether to trust it. */
-  load(storage: Storage): unknown {
-    const stored = storage.load();
-    const { saves, votesFrom = 1 } = isRecord(stored) ? stored : {};
-    if (isSaveCounts(saves)) this.#counts.restore(saves); // otherwise the replica refuses the state
-    const { id, isNew, stamp, witness } = this.#check.record;
-    if (votesFrom === null || this.#host.isJoining) return stored; // it has no vote to misuse
-    if (witness !== null && witness.saves > this.#counts.own) {
-      throw new WrongStorageError('old copy', witness.peer, id);
-    }
-    // A state from before version 2 of the record has neither a stamp nor a count.
-    const hasOwnStamp = stamp === ANY_STAMP || stamp === this.#ids.readStamp();
-    const isOriginal = hasOwnStamp && (stamp !== null || saves === undefined);
-    if (isNew) this.#doubt = 'new';
-    else if (!isOriginal) this.#doubt = 'copy';
-    return stored;
-  }
-
-  /** Saves the replica's state, with the save counts. */
-  save(storage: Storage, state: ServerState): void {
-    this.#stampIfTrusted();
-    this.#check.save(); // a state must never be found without its id
-    const count = this.#counts.own + (this.#doubt === null ? 1 : 0);
-    storage.save({ ...state, saves: this.#counts.toStore(count) });
-    this.#counts.own = count;
-    this.#check.save();
-  }
-
   /** Begins to ask the peers, if the server must wait. Call it once the replica has started. */
   start(): void {
-    this.#stampIfTrusted();
-    this.#finishIfVouched();
-    this.#query(FIRST_QUERY_INTERVAL_MS);
+    this.#learnMovesFromFiles();
+    this.#state.saveRecord();
+    if (this.#doubt !== null) this.#beginWait();
   }
 
+  /** Ends the wait, and renews the stamp. Call it after the replica's last save. */
   stop(): void {
+    this.#isStopped = true;
     this.#queryTimer?.cancel();
+    this.#state.renewStamp();
   }
 
-  /**
-   * Records that these files are the server's own, so that its next start need not wait. The stamp
-   * is a new one, because a tool such as `rsync` does not restore a file that equals its backup.
-   */
-  renewStamp(): void {
-    if (this.#doubt !== null) return;
-    this.#hasStamped = true;
-    this.#check.save({ isNew: false, stamp: ANY_STAMP }); // a crash must not look like a copy
-    this.#check.save({ stamp: this.#ids.writeStamp() });
+  /** Saves the replica's state. */
+  save(storage: Pick<Storage, 'save'>, state: ServerState): void {
+    this.#state.save(storage, state);
   }
 
   /** Returns the claim for a message of the replica. Send none while there is a `doubt`. */
   claim(): Claim {
-    this.#stampIfTrusted();
     return this.#check.claim();
   }
 
+  /** Tests whether the sender of a claim knows this very state, and so is of the same cluster. */
+  isKnownTo({ peers }: Claim): boolean {
+    return peers[this.#voter.uid] === this.#check.id;
+  }
+
   /** Handles a query or a report. Throws a `WrongStorageError` if a voter must stop. */
-  receive(from: Uid, { type, question, storageIds, voters }: StorageMessage): Conflict | null {
+  receive(from: Uid, message: StorageMessage): Conflict | null {
+    const { type, question, storageIds: claim } = message;
     if (type === 'storage_report') {
       if (question !== (this.#doubt === null ? undefined : this.#question)) return null;
-      return this.#unlessRefused(storageIds, () => {
-        const conflict = this.#check.verify(from, storageIds);
-        if (conflict === null && voters && voters.instanceNumber > this.#voters.instanceNumber)
-          this.#laterVoters = voters;
-        // A peer that has lost its state may have been the only witness against this copy.
-        const hasForgotten = storageIds.isNew === true && from in this.#check.record.peers;
-        if (conflict === null && !hasForgotten) this.takeWordOf(from);
-        return conflict;
-      });
+      const conflict = this.#hearReport(from, claim, message.voters);
+      this.#finishIfVouched();
+      return conflict;
     }
-    if (storageIds.uid !== from) return this.#check.verify(from, storageIds); // a wrong address
+    if (claim.uid !== from) return this.#check.verify(from, claim); // a wrong address
+    if (message.isMove) this.#check.recordMove(claim);
     const { uids, instanceNumber } = this.#voter;
-    const answer = {
-      storageIds: this.#check.vouchFor(storageIds),
-      voters: { uids, instanceNumber },
-    };
+    const answer = { storageIds: this.#check.vouchFor(claim), voters: { uids, instanceNumber } };
     this.#host.send(from, { type: 'storage_report', question, ...answer });
     this.askAgain(from);
     return null;
@@ -224,47 +203,123 @@ export class Vouching {
 
   /** Asks a peer at once, because it has just shown that it is running. */
   askAgain(peer: Uid): void {
-    if (!this.waitsFor.includes(peer) || this.#askedAgain.has(peer)) return;
+    if (this.#doubt === null || this.#hasVouched(peer) || this.#askedAgain.has(peer)) return;
     this.#askedAgain.add(peer);
-    this.#ask(peer);
+    this.#host.send(peer, this.#query);
   }
 
-  /** Counts a peer as having vouched. A peer that keeps no ids has nothing to remember. */
+  /** Counts a peer that keeps no ids as having vouched. */
   takeWordOf(peer: Uid): void {
-    this.#vouched.add(peer);
+    this.#peersWithoutIds.add(peer);
     this.#finishIfVouched();
   }
 
-  #query(intervalMs: number): void {
-    if (this.#doubt === null) return;
-    this.#askedAgain.clear();
-    for (const peer of this.waitsFor) this.#ask(peer);
-    const nextMs = Math.min(2 * intervalMs, MAX_QUERY_INTERVAL_MS);
-    this.#queryTimer = this.#host.clock.after(intervalMs, () => this.#query(nextMs));
+  // What the directory shows.
+
+  #checkDirectory(): void {
+    const { uid, uids } = this.#voter;
+    const { record, counts } = this.#state;
+    if (record.witness !== null && record.witness.saves > counts.own) {
+      throw new WrongStorageError('old copy', record.witness.peer);
+    }
+    if (record.saves > counts.own) throw new WrongStorageError('old copy', `${uid}.ids`, false);
+    for (const peer of record.isNew ? uids : []) {
+      const peerRecord = this.#host.peerFiles.recordOf(peer);
+      if (peerRecord === null || earlierIdOf(peerRecord, uid, record.id) === undefined) continue;
+      throw new WrongStorageError('empty', peer, false);
+    }
   }
 
-  #ask(peer: Uid): void {
-    const storageIds = this.#check.claimOfSelf();
-    this.#host.send(peer, { type: 'storage_query', question: this.#question, storageIds });
+  /** A peer in this directory may have moved here while this server was down. */
+  #learnMovesFromFiles(): void {
+    for (const [peer, id] of Object.entries(this.#state.record.peers)) {
+      const peerRecord = this.#host.peerFiles.recordOf(peer);
+      if (peerRecord?.id !== id || !peerRecord.isOriginal) continue;
+      const { saves, moves } = peerRecord;
+      this.#check.recordMove({ uid: peer, id, peers: {}, saves: { [peer]: saves }, moves });
+    }
+  }
+
+  // The wait.
+
+  #beginWait(): void {
+    this.#question = randomId(() => this.#host.random());
+    this.#vouched.clear();
+    this.#mayAskFiles = this.#doubt === 'new';
+    this.#queryTimer?.cancel();
+    this.#askAll(FIRST_QUERY_INTERVAL_MS);
+  }
+
+  #askAll(intervalMs: number): void {
+    this.#queryTimer = this.#host.clock.after(intervalMs, () => {
+      this.#mayAskFiles = true;
+      this.#askAll(Math.min(2 * intervalMs, MAX_QUERY_INTERVAL_MS));
+    });
+    this.#askedAgain.clear();
+    for (const peer of new Set([...this.waitsFor, ...this.#host.reachable()])) {
+      if (!this.#hasVouched(peer)) this.#host.send(peer, this.#query);
+    }
+    this.#finishIfVouched();
+  }
+
+  get #query(): StorageMessage {
+    const storageIds = this.#check.claim(this.#check.id);
+    const isMove = this.#isMoving || undefined;
+    return { type: 'storage_query', question: this.#question, storageIds, isMove };
+  }
+
+  #hasVouched(uid: Uid): boolean {
+    return uid === this.#voter.uid || this.#vouched.has(uid) || this.#peersWithoutIds.has(uid);
+  }
+
+  #hearReport(from: Uid, claim: Claim, voters: Voters | undefined): Conflict | null {
+    return this.#unlessRefused(claim, () => {
+      const conflict = this.#check.verify(from, claim);
+      if (conflict !== null) return conflict;
+      if (voters && voters.instanceNumber > this.#voters.instanceNumber) this.#laterVoters = voters;
+      if (claim.saves[from]) this.#isFounding = false;
+      // A peer that has lost its state may have been the only witness against this copy.
+      const hasForgotten = claim.isNew === true && from in this.#state.record.peers;
+      if (!hasForgotten) this.#vouched.add(from);
+      return null;
+    });
+  }
+
+  #hearAbsentPeers(): void {
+    for (const peer of this.waitsFor) {
+      const { storageIds } = this.#query;
+      const answer = answerByFiles(this.#host.peerFiles, this.#voters.uids, peer, storageIds);
+      if (answer === 'never ran') this.#vouched.add(peer);
+      else if (answer !== 'no answer') this.#hearReport(peer, answer.claim, answer.voters);
+      if (this.#isStopped) return;
+    }
   }
 
   #finishIfVouched(): void {
-    if (this.#doubt === null) return;
-    const missing = this.waitsFor;
-    const vouched = [...this.#vouched];
-    // The server may know no address of a later voter, so this is a quorum of its own voters.
-    const { uid, uids, quorum } = this.#voter;
-    const hasQuorum = uids.filter((it) => it === uid || vouched.includes(it)).length >= quorum;
-    const isEnough = hasQuorum && this.#host.isQuorumEnough(this.#doubt, vouched, missing);
-    if (missing.length > 0 && !isEnough) return;
+    if (this.#mayAskFiles) this.#hearAbsentPeers();
+    if (this.#doubt === null || this.#isStopped) return;
+    const { uids } = this.#voters;
+    const needed = this.#host.isQuorumEnough(this.#doubt) ? quorumOf(uids.length) : uids.length;
+    if (uids.length - this.waitsFor.length < needed) return;
+    if (this.#doubt === 'copy' && !this.#isMoving) return this.#beginMove();
+
     this.#doubt = null;
-    this.stop();
-    this.#stampIfTrusted();
-    this.#host.onVouched();
+    this.#queryTimer?.cancel();
+    this.#trustFiles();
+    this.#state.saveRecord();
+    this.#host.onVouched(this.#isFounding);
   }
 
-  #stampIfTrusted(): void {
-    if (!this.#hasStamped) this.renewStamp();
+  #beginMove(): void {
+    const { uid } = this.#voter;
+    const { moves } = this.#state.record;
+    this.#isMoving = true;
+    this.#state.update({ moves: { ...moves, [uid]: (moves[uid] ?? 0) + 1 } });
+    this.#beginWait();
+  }
+
+  #trustFiles(): void {
+    this.#state.update({ isNew: false, isOriginal: true, witness: null });
   }
 
   /** Runs a check. A voter that is refused as an old copy notes that, so that it stays stopped. */
@@ -279,8 +334,10 @@ export class Vouching {
         this.#host.onRefused(error);
         return null;
       }
-      const witness = { peer, saves: saves[this.#voter.uid] ?? 0 };
-      if (error.problem === 'old copy') this.#check.save({ witness });
+      if (error.problem === 'old copy') {
+        this.#state.update({ witness: { peer, saves: saves[this.#voter.uid] ?? 0 } });
+        this.#state.saveRecord();
+      }
       throw error;
     }
   }

@@ -8,7 +8,8 @@ import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 import type { Store } from '../../store/store.ts';
 import { NodeError } from './api.ts';
 
-export const FIXED_MEMBERS = 'the members are fixed: restart all nodes with dynamicMembers: true';
+export const FIXED_MEMBERS =
+  'the members are fixed: stop all nodes first, then start them with dynamicMembers: true';
 
 /** Returns the error of a node with fixed members, whose log has a change of members. */
 export function needsDynamicMembers(uid: Uid): NodeError {

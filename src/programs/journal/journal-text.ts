@@ -35,6 +35,7 @@ const FIELD_TEXTS: Readonly<Record<string, (state: ServerState) => string | null
   requests: () => null,
   forgottenUpTo: () => null,
   saves: () => null,
+  storageIds: () => null,
 };
 
 /** The same for the fields of a store's `kept`. */

@@ -6,7 +6,7 @@ import * as fs from 'node:fs';
 import { join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
 import { describeError, Failure } from '../../io/cli/failure.ts';
-import { openDirectory, syncDirectory } from '../../io/disk/directories.ts';
+import { createUnlessLost } from '../../io/disk/used-files.ts';
 import { isSavedLine } from '../../learn/textbook/log-schemas.ts';
 import type { SavedState } from '../../learn/textbook/textbook-log.ts';
 import { checkVersion } from '../../validation/format-version.ts';
@@ -18,12 +18,13 @@ export class LogFile {
   readonly tornText: string;
   readonly #file: number;
 
-  /** Opens or creates the file. Throws a `Failure` if it is damaged, or another server's. */
+  /** Opens or creates the file. Throws a `Failure` if it is lost, damaged or another's. */
   constructor(directory: string, uid: Uid, uids: readonly Uid[]) {
     const path = join(directory, `${uid}.textbook.ndjson`);
     const header = JSON.stringify({ version: 1, format: 'textbook log', uid, uids });
     try {
-      const text = fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : '';
+      createUnlessLost(path, '');
+      const text = fs.readFileSync(path, 'utf8');
       const isNew = header.startsWith(text); // a crash may have left a part of the first line
       const [first = '', ...lines] = (isNew ? header : text).split(/\r?\n/);
       checkVersion(parseJson(first)?.version);
@@ -37,10 +38,8 @@ export class LogFile {
       this.#file = fs.openSync(path, 'a', 0o600);
       // Sync in any case: the last run may have been killed between a write and its fsync.
       this.#append((isNew ? header : '') + (kept.endsWith('\n') ? '' : '\n'));
-      const parent = openDirectory(directory, fs, process.platform);
-      syncDirectory(parent, fs, process.platform);
-      fs.closeSync(parent);
     } catch (cause) {
+      if (cause instanceof Failure) throw cause;
       throw new Failure(`${path} cannot be used: ${describeError(cause)}`, { cause });
     }
   }

@@ -1,18 +1,15 @@
 /**
- * Tells a cluster from the one before its reset. Their servers have the same names, so only the
- * storage ids beside the states differ.
+ * Tells a cluster from the one before its reset. Their servers have the same names, so only their
+ * storage ids differ.
  */
 import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Uid } from '../../composable-paxos.ts';
 import { Failure, SPLIT_BRAIN_GUIDE } from '../../io/cli/failure.ts';
-import { StorageIdFile } from '../../io/disk/storage-id-file.ts';
-import {
-  type IdRecord,
-  PLACEHOLDER_ID,
-  type StorageId,
-  UNKNOWN_ID,
-} from '../../layers/lost-disk/id-record.ts';
+import { PLACEHOLDER_ID } from '../../io/disk/earlier-id-files.ts';
+import { readIdRecord } from '../../io/disk/storage-id-file.ts';
+import type { IdRecord, StorageId } from '../../layers/lost-disk/id-record.ts';
+import { readOutline } from '../../layers/lost-disk/storage-id-claims.ts';
 import type { ServerState } from '../../state.ts';
 
 interface SavedState {
@@ -36,8 +33,7 @@ export function refuseMixedClusters(saved: readonly SavedState[]): void {
     throw new Failure(
       `${a.path} and ${b.path} are states of different clusters with the same names: ` +
         'leave out any backup from before a reset. If there was no reset, servers have run ' +
-        `without their files: see "Resolve a split brain" in ${SPLIT_BRAIN_GUIDE}. If all of ` +
-        'them lost only their .ids and .mark files, remove those from a copy of the older states',
+        `without their files: see "Resolve a split brain" in ${SPLIT_BRAIN_GUIDE}`,
     );
   }
 }
@@ -52,11 +48,11 @@ function haveOnlyOtherIds(a: RandomIds, b: RandomIds, isOnlyServer: boolean): bo
   return comparable.length > 0 && comparable.every((uid) => a.get(uid) !== b.get(uid));
 }
 
-function readRandomIds({ path, state: { uid, votesFrom } }: SavedState): RandomIds {
-  const record = readRecord(dirname(path), uid);
+function readRandomIds({ path, state }: SavedState): RandomIds {
+  const { uid, votesFrom } = state;
+  const record = readOutline(state)?.storageIds ?? readRecord(dirname(path), uid);
   if (record === null) return new Map();
-  const ifRandom = (id: StorageId) =>
-    id === UNKNOWN_ID || id === PLACEHOLDER_ID || id.startsWith('r') ? null : id;
+  const ifRandom = (id: StorageId) => (id === PLACEHOLDER_ID || id.startsWith('r') ? null : id);
   const peers = Object.entries(record.peers).map(([peer, id]) => [peer, ifRandom(id)] as const);
   // A rejoined server has a random id in its record too, but its peers never learn that one.
   return new Map([...peers, [uid, votesFrom === 1 ? ifRandom(record.id) : null]]);
@@ -64,13 +60,9 @@ function readRandomIds({ path, state: { uid, votesFrom } }: SavedState): RandomI
 
 /** Returns null if the record is missing or damaged: the state can be rescued without it. */
 export function readRecord(directory: string, uid: Uid): IdRecord | null {
-  let file: StorageIdFile | undefined;
   try {
-    file = new StorageIdFile(directory, uid);
-    return file.load() ?? file.copy.load();
+    return readIdRecord(directory, uid, /* idIfNone */ PLACEHOLDER_ID);
   } catch {
     return null;
-  } finally {
-    file?.close();
   }
 }

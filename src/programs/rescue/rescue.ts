@@ -3,7 +3,6 @@
  * from the surviving state files, or exports their keys.
  */
 
-import * as fs from 'node:fs';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join, normalize, resolve } from 'node:path';
 import { Command } from 'commander';
@@ -16,16 +15,14 @@ import { warnAboutIgnoredFlags } from '../../io/cli/ignored-flags.ts';
 import { makePrivate } from '../../io/cli/private-file.ts';
 import { parseArguments, runProgram } from '../../io/cli/program.ts';
 import { readClusterFile } from '../../io/cluster-file.ts';
-import { isConflictResolved } from '../../io/disk/changed-files.ts';
 import { followLinks, resolveStateDirectory } from '../../io/disk/directories.ts';
+import { hasFiles } from '../../io/disk/extension-files.ts';
 import { lockFiles } from '../../io/disk/file-lock.ts';
 import { JournalFile } from '../../io/disk/journal-file.ts';
-import { journalFormat } from '../../io/disk/journal-format.ts';
-import { JsonStateFile, parseStateFile } from '../../io/disk/json-state-file.ts';
+import { JsonStateFile } from '../../io/disk/json-state-file.ts';
 import { readStateInBackup } from '../../io/disk/read-state.ts';
-import { readRegularFile } from '../../io/disk/state-directory.ts';
 import { StorageIdFile } from '../../io/disk/storage-id-file.ts';
-import { createRecord, NO_STAMP, randomId } from '../../layers/lost-disk/id-record.ts';
+import { createRecord, randomId } from '../../layers/lost-disk/id-record.ts';
 import type { ServerState } from '../../state.ts';
 import { JournalCutError, type JournalGapError } from '../../store/journal/journal-lines.ts';
 import { quoteWord, splitWords } from '../../store/machine/state-machine.ts';
@@ -80,11 +77,6 @@ interface Flags {
   readonly acceptLoss?: true;
 }
 
-/**
- * The extensions of a server's files. The state is in the journal if there is one, and otherwise in
- * the JSON file. A marker file, such as `A.mark`, records that the server has saved a state before.
- */
-const STATE_FILE_EXTENSIONS = ['journal', 'json', 'mark', 'ids'];
 /** Matches `A.json` or `B2.journal`, and captures the server's name. */
 const STATE_FILE_NAME = /^([A-Z][0-9]*)\.(?:json|journal)$/;
 
@@ -154,7 +146,7 @@ function loadStates(files: readonly string[]): { states: ServerState[]; gaps: st
   });
   const saved = [...new Set(paths)].flatMap((path) => {
     try {
-      if (hasConflict(path)) throw new Error(adviceForConflict(basename(path)));
+      if (existsSync(`${path}.conflict`)) throw new Error(adviceForConflict(basename(path)));
       const { state, gap } = readStateInBackup(dirname(path), parseUid(path));
       if (gap !== null) gaps.push(describeGap(path, gap));
       const hasNeverVoted = readRecord(dirname(path), parseUid(path))?.isNew === true;
@@ -171,16 +163,6 @@ function loadStates(files: readonly string[]): { states: ServerState[]; gaps: st
   if (saved.length > 0) return { states: saved.map(({ state }) => state), gaps };
   const why = 'each file is missing, or is from a server that has had no vote with it';
   throw new Failure(`no usable state in ${files.join(' ')}: ${why}`);
-}
-
-/** Whether a `.conflict` file may have something that this state file lacks. */
-function hasConflict(path: string): boolean {
-  if (!existsSync(`${path}.conflict`)) return false;
-  const format = journalFormat(parseUid(path), fs);
-  const readJson = (file: string) =>
-    parseStateFile(readRegularFile(file, fs) ?? new Uint8Array()).state as ServerState;
-  const read = path.endsWith('.json') ? readJson : format.read;
-  return !isConflictResolved({ path, format: { ...format, read } });
 }
 
 /** Either file may have the only copy of the data, so the advice overwrites neither. */
@@ -277,17 +259,15 @@ async function lockNewFiles(flags: Flags, uids: readonly Uid[]): Promise<string>
 
 /** Writes the state of each new server, and the ids of all. Never overwrites a file. */
 function writeStates(states: readonly ServerState[], directory: string): void {
-  const paths = states.flatMap(({ uid }) =>
-    STATE_FILE_EXTENSIONS.map((extension) => join(directory, `${uid}.${extension}`)),
-  );
-  const existingPath = paths.find((path) => existsSync(path));
-  if (existingPath !== undefined)
-    throw new Failure(`${existingPath} already exists: choose another --state-dir`);
+  const taken = states.find(({ uid }) => hasFiles(directory, uid));
+  if (taken !== undefined) {
+    throw new Failure(`${join(directory, taken.uid)}.* already exists: choose another --state-dir`);
+  }
   const ids = states.map(({ uid }) => [uid, randomId(Math.random)] as const);
   for (const [uid, id] of ids) {
     const peers = Object.fromEntries(ids.filter(([peer]) => peer !== uid));
     // The files are yet to be copied to their machines, and could be copied again later.
-    const fields = { isNew: false, hasState: true, stamp: NO_STAMP, peers };
+    const fields = { isNew: false, hasState: true, peers };
     new StorageIdFile(directory, uid).save(createRecord(id, fields));
   }
   for (const state of states) {

@@ -4,7 +4,6 @@
  */
 
 import { JournalFile } from '../../io/disk/journal-file.ts';
-import type { StateFile } from '../../io/disk/state-directory.ts';
 import type { ReplicaClass } from '../../io/host/host.ts';
 import { HttpServer } from '../../io/http/server.ts';
 import type { Sink, Turns } from '../../io/turns.ts';
@@ -47,8 +46,8 @@ function createExtensions(options: ExtendedOptions) {
     hideValues: isStore || isLeaderless ? hideStoreValues : null,
     watchRemoval: hasMembers ? watchRemoval : null,
     openHttp: (socket: UdpMessenger, turns: Turns) => openHttp(socket, turns, options),
-    findMembers: (file: StateFile, stateDirectory: string) =>
-      findMembers(file, { ...options, stateDirectory }),
+    findMembers: (stored: unknown, stateDirectory: string) =>
+      findMembers(stored, { ...options, stateDirectory }),
   };
 }
 

@@ -1,14 +1,12 @@
 /** Finds a server's place in a cluster whose members may have changed since its cluster file. */
 
 import { describeError, Failure } from '../../io/cli/failure.ts';
-import { findFounders } from '../../io/client/join.ts';
+import { findFounders, findVoters } from '../../io/client/join.ts';
 import { type Address, addressOf, parseAddress } from '../../io/cluster.ts';
 import { readStateOnDisk } from '../../io/disk/read-state.ts';
-import type { StateFile } from '../../io/disk/state-directory.ts';
 import type { ClusterMembers } from '../../io/host/host.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
 import type { ServerState } from '../../state.ts';
-import { isRecord } from '../../validation/shapes.ts';
 import type { ExtendedOptions } from './extension-options.ts';
 import { join } from './join.ts';
 import {
@@ -17,7 +15,6 @@ import {
   explainLoneCopy,
   explainMissingAddress,
 } from './member-errors.ts';
-import { explainUnusableState } from './startup-errors.ts';
 
 export interface FoundMembers extends ClusterMembers {
   /** Set if the server was given `--join`, but has found a state. */
@@ -41,14 +38,13 @@ export function findOwnAddress(options: ExtendedOptions): Address {
 
 /** Finds the peers: from the cluster file, from the saved state, or by joining a cluster. */
 export async function findMembers(
-  file: StateFile,
+  stored: unknown,
   options: ExtendedOptions,
 ): Promise<FoundMembers> {
   const { cluster, hasMembers } = options;
   if (!hasMembers) return { founders: [...cluster.keys()], cluster };
-  const checks = checksFor(options);
-  const stored = loadState(file, options);
-  const founders = findFounders(stored, cluster, /* hasJoined */ options.join !== null);
+  const checks = { ...checksFor(options), findVoters };
+  const founders = findFounders(stored, cluster);
   if (options.join === null) return { founders, cluster, ...checks };
   if (stored === null) return { ...(await join(options.join, options)), ...checks };
   return {
@@ -72,13 +68,4 @@ function checksFor(
       if (!options.isMoved && uids.every((voter) => voter === uid)) throw explainLoneCopy(options);
     },
   };
-}
-
-function loadState(file: StateFile, options: ExtendedOptions): Record<string, unknown> | null {
-  try {
-    const stored = file.load();
-    return isRecord(stored) ? stored : null;
-  } catch (error) {
-    throw explainUnusableState(error, file, options);
-  }
 }

@@ -31,7 +31,7 @@ function addServerFlags(command: Command): void {
     .option('--state-dir <DIR>', 'where the state is kept', DEFAULT_STATE_DIR)
     .option('--rejoin', 'if the state is lost: catch up, and vote once it is safe')
     .option('--new-cluster', 'this server has never voted: wait only for a quorum')
-    .option('--moved', 'these files are the latest: wait only for a quorum')
+    .option('--moved', 'these copied files are the latest: wait only for a quorum')
     .option('--external-lock', 'start even if the system cannot lock the files')
     .option('--prefer <UID>', 'with --master: hand the lease to this server once it has caught up')
     .option(

@@ -48,7 +48,7 @@ export function describeIgnoredJoin(
 ): string {
   const members = chain.membership === undefined ? uids : Object.keys(chain.membership.members);
   const state = `${uid} has a state in ${stateDirectory}, with the members ${members.join(' ')}`;
-  return `--join is ignored: ${state}; to join another cluster, use a new --state-dir`;
+  return `--join is ignored: ${state}`;
 }
 
 /** A saved state, which has a `membership` after a reconfiguration. */

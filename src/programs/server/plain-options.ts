@@ -4,18 +4,11 @@
  */
 
 import type { OptionValues } from 'commander';
-import { DEFAULT_STATE_DIR } from '../../../config.ts';
 import { quorumOf } from '../../composable-paxos.ts';
 import { MAX_WINDOW_MS, MIN_WINDOW_MS } from '../../heartbeat-strategy.ts';
 import { describeError, RECOVERY_GUIDE, UsageError } from '../../io/cli/failure.ts';
 import { parseWholeNumber } from '../../io/cli/program.ts';
-import {
-  type Address,
-  addressOf,
-  type Cluster,
-  isLoopback,
-  parseAddress,
-} from '../../io/cluster.ts';
+import { type Address, addressOf, type Cluster, parseAddress } from '../../io/cluster.ts';
 import { loadCluster } from '../../io/cluster-file.ts';
 import { loadSharedKey } from '../../io/udp/shared-key.ts';
 import type { NetworkFaults } from '../../io/udp/udp-messenger.ts';
@@ -61,8 +54,6 @@ export function parsePlainOptions({ uid, flags }: CommandLine, cluster: Cluster)
     isNewCluster: isSet('newCluster'),
     isMoved: isSet('moved'),
     hasExternalLock: isSet('externalLock'),
-    sharesDirectory:
-      flags['stateDir'] === DEFAULT_STATE_DIR && [...cluster.values()].every(isLoopback),
     cluster,
     listen: listen === undefined ? null : parseListenAddress(listen),
     stateDirectory: String(flags['stateDir']),

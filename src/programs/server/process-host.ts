@@ -5,7 +5,6 @@
 
 import { normalize, resolve } from 'node:path';
 import { isatty } from 'node:tty';
-import type { Uid } from '../../composable-paxos.ts';
 import type { Messenger } from '../../environment.ts';
 import { wrapAdvice } from '../../io/cli/advice.ts';
 import {
@@ -27,12 +26,13 @@ import {
   LineWriter,
   makeNonBlocking,
 } from '../../io/host/terminal.ts';
+import type { Wait } from '../../io/host/wait.ts';
 import type { ServerWarning } from '../../io/host/warnings.ts';
 import type { HttpServer } from '../../io/http/server.ts';
 import { TraceFile } from '../../io/trace-files/trace-file.ts';
 import type { Sink, Turns } from '../../io/turns.ts';
 import type { UdpMessenger } from '../../io/udp/udp-messenger.ts';
-import type { Doubt } from '../../layers/lost-disk/vouching.ts';
+import type { WrongStorageError } from '../../layers/lost-disk/storage-ids.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
 import { hideValues } from '../../trace/hidden-values.ts';
 import { proseColumns } from '../../trace/wrap-columns.ts';
@@ -44,10 +44,10 @@ import {
   adviceAfterStop,
   adviceForDefaultCluster,
   adviceForWarning,
-  describeWait,
   explainUnusableState,
   explainUnusableStorageIds,
 } from './startup-errors.ts';
+import { describeWait } from './wait-advice.ts';
 
 const STANDARD_FILE_DESCRIPTORS = [0, 1, 2];
 const SIGNAL_EXIT_CODE_BASE = 128;
@@ -72,7 +72,8 @@ export class ProcessHost implements Host {
   #server: RunningServer | null = null;
   /** The standard streams that were terminals when the server started. */
   readonly #terminals = STANDARD_FILE_DESCRIPTORS.filter(isatty);
-  #isWaiting = false;
+  /** What the server has last said about its wait; null if it has said nothing. */
+  #waitText: string | null = null;
   #isStopping = false;
 
   /** Opens the trace file, if there is one. */
@@ -99,8 +100,8 @@ export class ProcessHost implements Host {
     return new File(directory, this.#options.uid);
   }
 
-  async findMembers(file: StateFile, socket: UdpMessenger): Promise<ClusterMembers | null> {
-    this.#members = (await this.#extensions?.findMembers(file, this.#directory)) ?? null;
+  async findMembers(stored: unknown, socket: UdpMessenger): Promise<ClusterMembers | null> {
+    this.#members = (await this.#extensions?.findMembers(stored, this.#directory)) ?? null;
     if (this.#members !== null) socket.setAddresses(this.#members.cluster);
     return this.#members;
   }
@@ -126,14 +127,16 @@ export class ProcessHost implements Host {
     this.#writeAdvice(`the next save migrates the state from ${takesOver} to ${path}`);
   }
 
-  onWaiting(doubt: Doubt, peers: readonly Uid[]): void {
-    this.#isWaiting = true;
-    // Wait for the end of the turn, so that this follows the replica's first line.
-    queueMicrotask(() => this.#writeAdvice(describeWait(doubt, peers, this.#options)));
+  onWaiting(wait: Wait): void {
+    const text = describeWait(wait, this.#options);
+    if (text !== this.#waitText) this.#writeAdvice(text);
+    this.#waitText = text;
   }
 
-  onVouched(): void {
-    if (this.#isWaiting) this.#writeAdvice(`the wait is over: ${this.#options.uid} votes`);
+  onVouched(isFounding: boolean): void {
+    const { uid } = this.#options;
+    if (this.#waitText !== null) this.#writeAdvice(`the wait is over: ${uid} votes`);
+    if (isFounding) this.#writeAdvice(`${uid} founds a new cluster in ${this.#directory}`);
   }
 
   onSaved(durationMs: number): void {
@@ -161,6 +164,11 @@ export class ProcessHost implements Host {
     // Flush first: the last lines explain the failure.
     await new Promise<void>((flushed) => this.#lines.end(flushed));
     process.exit(code);
+  }
+
+  explainRefusal(error: WrongStorageError): Failure {
+    const why = `server ${this.#options.uid} stops: ${error.message}`;
+    return new FailureWithAdvice(why, adviceAfterStop(error, this.#adviceOptions));
   }
 
   explainStorageIdError(error: unknown, path: string): Failure {

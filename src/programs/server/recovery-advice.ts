@@ -2,9 +2,12 @@
  * Advice that several of a server's errors share. It names the next step, and the section of the
  * manual that has the whole procedure.
  */
+import { readdirSync } from 'node:fs';
 import { quorumOf } from '../../composable-paxos.ts';
 import { RECOVERY_GUIDE, SPLIT_BRAIN_GUIDE, TROUBLESHOOTING_GUIDE } from '../../io/cli/failure.ts';
-import type { ExtensionFlags } from '../../io/disk/extension-files.ts';
+import { shellQuote } from '../../io/cli/invocation.ts';
+import { isLoopback } from '../../io/cluster.ts';
+import { type ExtensionFlags, hasFiles } from '../../io/disk/extension-files.ts';
 import type { PlainOptions } from './plain-options.ts';
 
 export interface AdviceOptions extends PlainOptions, ExtensionFlags {
@@ -19,17 +22,33 @@ export const SECTION = {
   lostQuorum: `"Recover from a lost quorum" in ${RECOVERY_GUIDE}`,
   exportKeys: `"Export and import keys" in ${RECOVERY_GUIDE}`,
   reset: `"Reset a cluster" in ${RECOVERY_GUIDE}`,
-  missingId: `"A storage id is missing" in ${TROUBLESHOOTING_GUIDE}`,
   missingFile: `"A missing file" in ${TROUBLESHOOTING_GUIDE}`,
   splitBrain: `"Resolve a split brain" in ${SPLIT_BRAIN_GUIDE}`,
   oldCopy: `"A server has run from an old copy of its state" in ${SPLIT_BRAIN_GUIDE}`,
   stateDiffers: `"A server's state differs from the others" in ${SPLIT_BRAIN_GUIDE}`,
 } as const;
 
-/** The last resort, so it follows the advice that keeps the data. */
-export const ADVICE_TO_START_OVER =
-  'To start over without any data, stop all servers, and set aside the files of all of them: ' +
-  `see ${SECTION.reset}.`;
+/** Matches the name of a file that a server has written, such as `A.json`. */
+const SERVER_FILE_NAME = /^[A-Z][0-9]*\./;
+
+/** Returns the last resort, which follows the advice that keeps the data. */
+export function adviceToStartOver(options: AdviceOptions): string[] {
+  const stopAll = 'To start over without any data, stop all servers';
+  if (!isSharedDirectory(options)) {
+    return [`${stopAll}, and set aside the files of all of them: see ${SECTION.reset}.`];
+  }
+  return [`${stopAll}, and run:`, `    rm -r ${shellQuote(options.stateDirectory)}`];
+}
+
+/** Tests whether the servers share a directory that holds nothing but their states. */
+function isSharedDirectory({ uid, cluster, stateDirectory }: AdviceOptions): boolean {
+  const hasPeer = [...cluster.keys()].some(
+    (peer) => peer !== uid && hasFiles(stateDirectory, peer),
+  );
+  if (!hasPeer || ![...cluster.values()].every(isLoopback)) return false;
+  if (stateDirectory === 'state') return true; // the tutorial keeps further clusters in it
+  return readdirSync(stateDirectory).every((name) => SERVER_FILE_NAME.test(name));
+}
 
 /** Explains how to keep the cluster's data after this server has lost its state. */
 export function adviceForLostState({ uid, cluster, lostStateAdvice }: AdviceOptions): string {

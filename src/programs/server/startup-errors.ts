@@ -11,10 +11,8 @@
 
 import * as fs from 'node:fs';
 import { basename, join } from 'node:path';
-import type { Uid } from '../../composable-paxos.ts';
 import { describeError, Failure, FailureWithAdvice } from '../../io/cli/failure.ts';
 import { DEFAULT_ORIGIN, formatAddress, isLoopback, originOf } from '../../io/cluster.ts';
-import { describeRepair, describeResolvedConflict } from '../../io/disk/changed-files.ts';
 import {
   describeMissingFlag,
   isReplaced,
@@ -26,9 +24,8 @@ import { FilesTakenError } from '../../io/disk/own-files.ts';
 import { readRegularFile, type StateFile } from '../../io/disk/state-directory.ts';
 import type { ServerWarning } from '../../io/host/warnings.ts';
 import { WrongStorageError } from '../../layers/lost-disk/storage-ids.ts';
-import type { Doubt } from '../../layers/lost-disk/vouching.ts';
 import { MissingStateError } from '../../state.ts';
-import { formatList, printable } from '../../trace/printable.ts';
+import { printable } from '../../trace/printable.ts';
 import { FatalStateError, OtherClusterError } from '../../validation/cluster-check.ts';
 import {
   NEWER_VERSION_MESSAGE,
@@ -36,13 +33,13 @@ import {
   UpgradeNeededError,
 } from '../../validation/format-version.ts';
 import { isRecord, UID } from '../../validation/shapes.ts';
-import type { PlainOptions } from './plain-options.ts';
 import {
-  ADVICE_TO_START_OVER,
   type AdviceOptions,
   adviceForLostState,
+  adviceToStartOver,
   SECTION,
 } from './recovery-advice.ts';
+import { adviceWhileWaiting } from './wait-advice.ts';
 
 const MAX_QUOTED_NAME_LENGTH = 20;
 
@@ -68,15 +65,17 @@ export function explainUnusableState(
   const missingFlag = state === null ? null : describeMissingFlag(state, options);
   const runAsBefore = (settings: string) =>
     `To keep the data, start the server with the ${settings} that it had before.`;
-  if (missingFlag !== null)
-    return failure(missingFlag, runAsBefore('flags'), ADVICE_FOR_NEW_CLUSTER);
+  // A member's state is often intact although it fits neither the flags nor the cluster file.
+  const isMember = options.hasMembers || state?.['membership'] !== undefined;
+  const lastResort = isMember ? [] : [ADVICE_FOR_NEW_CLUSTER];
+  if (missingFlag !== null) return failure(missingFlag, runAsBefore('flags'), ...lastResort);
   if (error instanceof OtherClusterError) {
     const origin = originOf(options.cluster);
     const fix = `To keep the data, list exactly the servers ${error.members} in ${origin} again.`;
-    return failure(why, fix, ADVICE_FOR_NEW_CLUSTER);
+    return failure(why, fix, ...lastResort);
   }
   if (error instanceof FatalStateError)
-    return failure(why, runAsBefore('flags and layers'), ADVICE_FOR_NEW_CLUSTER);
+    return failure(why, runAsBefore('flags and layers'), ...lastResort);
   if (file.isIntact) {
     const writer = `either an edit of the code has saved it, or ${NEWER_VERSION_MESSAGE}`;
     return failure(`${why}; its checksum is valid, so ${writer}`);
@@ -90,7 +89,7 @@ export function explainUnusableState(
     error instanceof MissingStateError
       ? 'To keep the data, move the file back, but never an older copy of it.'
       : 'To keep the data, undo any edit that you have made to the file.';
-  return failure(why, keepDataAdvice, adviceForLostState(options), ADVICE_TO_START_OVER);
+  return failure(why, keepDataAdvice, adviceForLostState(options), ...adviceToStartOver(options));
 }
 
 /** Explains why the server cannot start from its file of storage ids, and what to do. */
@@ -104,7 +103,7 @@ export function explainUnusableStorageIds(
   if (error instanceof NewerVersionError) return new Failure(why);
   return new FailureWithAdvice(why, [
     'To keep the data, undo any edit that you have made to the file, or set it aside. ' +
-      `The state of ${options.uid} is not affected, and its peers know its id.`,
+      `The state of ${options.uid} has its ids too.`,
   ]);
 }
 
@@ -119,7 +118,7 @@ export function adviceAfterStop(error: unknown, options: AdviceOptions): string[
     return [
       'To keep the data, stop the others, and move no files: this state may be the right one. ' +
         `See ${SECTION.stateDiffers}.`,
-      ADVICE_TO_START_OVER,
+      ...adviceToStartOver(options),
     ];
   }
   if (!(error instanceof FilesTakenError) && fs.existsSync(options.stateDirectory)) return [];
@@ -154,10 +153,10 @@ export function adviceForWarning(warning: ServerWarning, options: AdviceOptions)
         `${options.uid} and ${warning.peer} ignore each other: ` +
           `${warning.uid} has voted with two different states.`,
         `To keep the data of one of them, see ${SECTION.splitBrain}.`,
-        ADVICE_TO_START_OVER,
+        ...adviceToStartOver(options),
       ];
     case 'still waiting':
-      return adviceWhileWaiting(warning.doubt, warning.peers, options);
+      return adviceWhileWaiting(warning, options);
     case 'rejoins':
       return [`${options.uid} starts again to rejoin, because ${warning.why}`];
     case 'keeps rejecting':
@@ -173,17 +172,13 @@ export function adviceForWarning(warning: ServerWarning, options: AdviceOptions)
         `For slow disks or distant servers, restart each server with --lease ${advisedMs}.`,
       ];
     }
-    case 'conflict resolved':
-      return [`warning: ${printable(describeResolvedConflict(warning.path, warning.renamedTo))}`];
-    case 'repaired':
-      return [`warning: ${printable(describeRepair(warning.path))}`];
     case 'rejoin stuck':
       return [
         'To keep the data, start every server that still has its state from that state: look ' +
           'for it in the directory that the server used before.',
         'This server then rejoins by itself. If too few servers have their state, ' +
           `see ${SECTION.lostQuorum}.`,
-        ADVICE_TO_START_OVER,
+        ...adviceToStartOver(options),
       ];
     case 'rejoin waiting':
       return adviceWhileRejoining(options);
@@ -272,52 +267,28 @@ function isIrregularFile({ stateDirectory, uid }: AdviceOptions): boolean {
   return paths.some((path) => fs.lstatSync(path, { throwIfNoEntry: false })?.isFile() === false);
 }
 
-/** Says for whom a server waits, and why. */
-export function describeWait(doubt: Doubt, peers: readonly Uid[], { uid }: PlainOptions): string {
-  const why = doubt === 'new' ? `${uid} has no state yet` : `the files of ${uid} may be a copy`;
-  return `${why}, so it asks ${formatList(peers)} to vouch for it before it votes`;
-}
-
-function adviceWhileWaiting(doubt: Doubt, peers: readonly Uid[], options: AdviceOptions): string[] {
-  const { uid, isNewCluster, isMoved } = options;
-  const names = formatList(peers);
-  const start = `${uid} still waits: start ${names}.`;
-  if (doubt === 'new' ? isNewCluster : isMoved) return [start];
-  if (doubt === 'new') {
-    return [
-      `${start} If ${uid} has run before, check --state-dir. If the cluster is new, and must ` +
-        `begin without ${names}, restart each server once with --new-cluster.`,
-    ];
-  }
-  return [
-    `${start} If that does not end the wait, and these are the latest files of ${uid}, as after ` +
-      `a move or a chown, restart ${uid} with --moved. With a backup, that can lose writes.`,
-  ];
-}
-
 /** Lists the remedies if a peer remembers what the server's state lacks, the mildest first. */
 function adviceForRefusal(error: WrongStorageError, options: AdviceOptions): string[] {
-  const { problem, peer, recordedId, mayHaveVoted } = error;
+  const { problem, witness, mayHaveVoted } = error;
   const { uid } = options;
   const findState =
     `To keep the data, start ${uid} with its latest state: from the same working directory as ` +
     `before, or with a --state-dir that has all its files (${uid}.*).`;
-  const restoreId =
-    `To keep the data, put the original ${uid}.ids back. If it is gone, write it again with the ` +
-    `id ${recordedId}: see ${SECTION.missingId}.`;
   const missedReset =
-    `If you have reset the cluster but missed ${peer}, or if no write was ever confirmed, ` +
+    `If you have reset the cluster but missed ${witness}, or if no write was ever confirmed, ` +
     'start over with all servers.';
-  const section = problem === 'old copy' ? SECTION.oldCopy : SECTION.splitBrain;
+  const section = ['old copy', 'left behind'].includes(problem)
+    ? SECTION.oldCopy
+    : SECTION.splitBrain;
   // If such a server rejoined, others would catch up through it, and lose their own history.
   const splitBrain =
     `If ${uid} has voted with this state, there may be a split brain. The steps below would then ` +
     `lose confirmed writes. First see ${section}.`;
   return [
     ...(mayHaveVoted ? [splitBrain] : []),
-    problem === 'missing id' ? restoreId : findState,
+    findState,
     adviceForLostState(options),
     ...(problem === 'empty' ? [missedReset] : []),
-    ADVICE_TO_START_OVER,
+    ...adviceToStartOver(options),
   ];
 }

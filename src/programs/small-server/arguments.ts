@@ -1,13 +1,14 @@
 /** The command line of the small server. */
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import type { Uid } from '../../composable-paxos.ts';
-import { printFatalError } from '../../io/cli/failure.ts';
+import { FailureWithAdvice, printFatalError } from '../../io/cli/failure.ts';
 import { keepLoggingAfterFailure } from '../../io/cli/redirected.ts';
 import { type Cluster, isLoopback } from '../../io/cluster.ts';
 import { readClusterFile } from '../../io/cluster-file.ts';
 import { resolveStateDirectory } from '../../io/disk/directories.ts';
+import { hasFiles } from '../../io/disk/extension-files.ts';
+import { createUnlessLost } from '../../io/disk/used-files.ts';
 
 /** Returns the arguments, or exits if they are invalid. Prepares the state directory and log. */
 export function readArguments(): { uid: Uid; cluster: Cluster; statePath: string } {
@@ -24,12 +25,15 @@ export function readArguments(): { uid: Uid; cluster: Cluster; statePath: string
       throw new Error('this server authenticates nobody, so every host must be like 127.0.0.1');
     }
     const directory = resolveStateDirectory(values['state-dir']);
-    if (existsSync(join(directory, `${uid}.mark`))) {
-      throw new Error(`a real ${uid} has voted in ${directory}: give all servers a new directory`);
+    if (hasFiles(directory, uid)) {
+      throw new Error(`a real ${uid} has run in ${directory}: give all servers a new directory`);
     }
+    const statePath = join(directory, `${uid}.small.json`);
+    createUnlessLost(statePath, 'null\n');
     keepLoggingAfterFailure();
-    return { uid, cluster, statePath: join(directory, `${uid}.small.json`) };
+    return { uid, cluster, statePath };
   } catch (error) {
+    if (error instanceof FailureWithAdvice) process.exit(printFatalError(error));
     if (!process.argv.includes('--help')) printFatalError(error);
     console.error('usage: small-server/server.ts NAME --cluster FILE --state-dir DIR');
     process.exit(2);

@@ -30,9 +30,8 @@ export class SmallStateFile implements Storage {
     console.log(`·   saved #${state.instanceNumber}: promised ${promised}, accepted ${accepted}`);
   }
 
-  /** Returns the state that was saved last, or null if there is none. */
+  /** Returns the state that was saved last, or the `null` of a new file. */
   load(): unknown {
-    if (!fs.existsSync(this.#path)) return null;
     this.#fsyncDirectory(); // the last run may have been killed between steps 3 and 4
     return JSON.parse(fs.readFileSync(this.#path, 'utf8'));
   }

@@ -26,4 +26,25 @@ export const STORAGE_ID_BUGS = defineBugs(BASIC_CLUSTER, {
     ...WITH_WIPED_DISKS,
     skippedSaveSteps: ['vouching'],
   },
+  'no-stamp': {
+    description: 'a server takes a backup of its files for the original',
+    ...WITH_WIPED_DISKS,
+    skippedSaveSteps: ['stamp'],
+  },
+  'no-own-count': {
+    description: 'a server does not notice that its state has gone back without its file of ids',
+    ...WITH_WIPED_DISKS,
+    skippedSaveSteps: ['own count'],
+  },
+  'no-move-count': {
+    description: 'the files that a server has left behind in a move can vote again',
+    ...WITH_WIPED_DISKS,
+    skippedSaveSteps: ['move count'],
+  },
+  'unread-peer-files': {
+    description: 'in a shared directory, a peer that is down vouches whatever its files say',
+    ...WITH_WIPED_DISKS,
+    skippedSaveSteps: ['peer files'],
+    firstSeed: 242, // in the seeds before, an old copy only locks out the latest files
+  },
 });

@@ -3,7 +3,6 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { ScheduledOperation } from '../clients/clients.ts';
 import type { SaveStep } from '../world/disk.ts';
 import type { Forgery } from '../world/forger.ts';
-import type { IdFileLoss } from '../world/id-files.ts';
 import type { CrashPoint } from '../world/machine.ts';
 import type { Conditions, Delay, Filter } from '../world/network.ts';
 import type { Leftover } from '../world/wiped-server.ts';
@@ -17,6 +16,8 @@ export interface Schedule extends Phases {
   readonly founders?: readonly Uid[];
   /** Whether the founders begin with empty directories. By default they have met already. */
   readonly isUnfounded?: boolean;
+  /** Whether all servers keep their files in one directory. */
+  readonly sharesDirectory?: boolean;
   readonly clockRates: Readonly<Record<Uid, number>>;
   readonly faults: readonly Fault[];
   /** The misconfigured servers, which run with the opposite lease setting until `healMs`. */
@@ -72,17 +73,12 @@ export type UntimedAction =
       readonly downMs: number;
       readonly leftover?: Leftover;
     }
-  /** Takes the backup that a later `wipe disk` with an `old copy` puts back. */
+  /** Takes the backup that a later `wipe disk` with an `old copy` or `old state` puts back. */
   | { readonly do: 'back up'; readonly uid: Uid }
   /** The server restarts from a copy of its latest files. */
   | { readonly do: 'move files'; readonly uid: Uid; readonly downMs: number }
-  /** The server keeps its state, but loses one of its other files. */
-  | {
-      readonly do: 'lose file';
-      readonly uid: Uid;
-      readonly downMs: number;
-      readonly loss: IdFileLoss;
-    }
+  /** The server keeps its state, but loses its file of ids. */
+  | { readonly do: 'lose ids'; readonly uid: Uid; readonly downMs: number }
   /** One bit on the server's disk is corrupted. */
   | { readonly do: 'flip bit'; readonly uid: Uid; readonly downMs: number }
   /** `to` receives a forged message in the name of `from`. */

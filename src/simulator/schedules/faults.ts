@@ -2,11 +2,9 @@
 import type { Uid } from '../../composable-paxos.ts';
 import { SAVE_STEPS } from '../world/disk.ts';
 import { FORGERIES } from '../world/forger.ts';
-import { ID_FILE_LOSSES } from '../world/id-files.ts';
 import { CRASH_POINTS } from '../world/machine.ts';
 import type { Conditions } from '../world/network.ts';
 import type { Random } from '../world/random.ts';
-import { LEFTOVERS } from '../world/wiped-server.ts';
 import {
   type Action,
   changeNetworkConditions,
@@ -215,8 +213,7 @@ function generatePermanentFault(random: Random, others: readonly Uid[]): Permane
 
 /**
  * Generates restarts in which one or two servers come back without their state. Some other servers
- * crash at the same moment, and may lose a file. Their downtimes differ, so they come back in any
- * order.
+ * crash at the same moment. Their downtimes differ, so they come back in any order.
  */
 function generateEmptyDisks(random: Random, uids: readonly Uid[], healMs: number): Action[] {
   const times = Array.from({ length: 1 + random.below(3) }, () => random.between(0, healMs));
@@ -226,11 +223,17 @@ function generateEmptyDisks(random: Random, uids: readonly Uid[], healMs: number
     return uids.flatMap((uid): Action[] => {
       const downMs = pickDownMs(random);
       if (uid === first || uid === second) {
-        return [{ atMs, do: 'wipe disk', uid, downMs, leftover: random.pick(LEFTOVERS) }];
+        return [
+          {
+            atMs,
+            do: 'wipe disk',
+            uid,
+            downMs,
+            leftover: random.pick(['nothing', 'ids'] as const),
+          },
+        ];
       }
-      if (random.chance(0.4)) return [];
-      if (random.chance(0.5)) return [{ atMs, ...immediateCrash(uid), downMs }];
-      return [{ atMs, do: 'lose file', uid, downMs, loss: random.pick(ID_FILE_LOSSES) }];
+      return random.chance(0.4) ? [] : [{ atMs, ...immediateCrash(uid), downMs }];
     });
   });
 }

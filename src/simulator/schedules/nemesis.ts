@@ -18,17 +18,10 @@ import { loseDiskIfAllowed, MembersClients } from '../clients/members-clients.ts
 import { toStoreCommand } from '../clients/store-clients.ts';
 import type { CrashPoint, Machine, ReplicaClass } from '../world/machine.ts';
 import type { Conditions } from '../world/network.ts';
-import {
-  type Backup,
-  backUp,
-  createWipedMachine,
-  describeLeftover,
-  findWitnesses,
-  type Leftover,
-  leftoverOf,
-} from '../world/wiped-server.ts';
+import { LEFTOVERS } from '../world/wiped-server.ts';
 import type { World } from '../world/world.ts';
 import { type Action, isClientOperation, type PermanentFault, type Schedule } from './actions.ts';
+import { OldFiles } from './old-files.ts';
 
 /** The default downtime. A schedule that was shrunk may lack the action that specified one. */
 const DEFAULT_DOWN_MS = 1_000;
@@ -93,30 +86,34 @@ const HANDLERS: { readonly [Type in ActionType]: Handler<Action & { readonly do:
     },
   },
   'wipe disk': {
-    format: ({ uid, leftover = 'nothing' }) => {
-      const disk = describeLeftover(leftover);
-      return `start ${uid} with ${disk}, and later with its own again`;
+    format: ({ uid, leftover = 'nothing' }) =>
+      `start ${uid} with ${LEFTOVERS[leftover]}, and later with its own files again`,
+    begin: (nemesis, action) => {
+      const crash = () => nemesis.recordDowntime(action).kill();
+      nemesis.oldFiles.wipe(action.uid, action.leftover ?? 'nothing', crash);
     },
-    begin: (nemesis, action) => nemesis.wipe(action),
   },
-  'lose file': {
-    format: ({ uid, loss }) => `restart ${uid} without its ${loss}`,
+  'lose ids': {
+    format: ({ uid }) => `restart ${uid} without its file of ids`,
     isUntraced: true,
     begin: (nemesis, action) => {
-      const machine = nemesis.recordDowntime(action);
-      machine.kill();
-      machine.idFiles.lose(action.loss);
+      nemesis.recordDowntime(action).kill();
+      nemesis.oldFiles.loseIds(action.uid);
     },
   },
   'back up': {
     format: ({ uid }) => `back up the files of ${uid}`,
     isUntraced: true,
-    begin: (nemesis, { uid }) => void nemesis.backups.set(uid, backUp(nemesis.world.machine(uid))),
+    begin: ({ oldFiles }, { uid }) => oldFiles.backUp(uid),
   },
   'move files': {
     format: ({ uid }) => `restart ${uid} from a fresh copy of its files`,
     isUntraced: true,
-    begin: (nemesis, action) => nemesis.moveFiles(action),
+    begin: (nemesis, action) => {
+      if (nemesis.world.machine(action.uid).replica === null) return;
+      nemesis.recordDowntime(action).kill();
+      nemesis.oldFiles.move(action.uid);
+    },
   },
   'fail save': {
     format: ({ uid, step }) => `fail save ${uid} at ${step}`,
@@ -257,10 +254,7 @@ export class Nemesis {
   readonly pendingPermanentFaults = new Map<Uid, PermanentFault>();
   /** The servers that are killed once they have installed a snapshot. */
   readonly uidsToCrashAfterSnapshot = new Set<Uid>();
-  /** The latest backup of each server. */
-  readonly backups = new Map<Uid, Backup>();
-  /** For each wiped server, the peers that can tell that it is. */
-  #witnesses = new Map<Uid, readonly Uid[]>();
+  readonly oldFiles: OldFiles;
   /** The permanent fault of each server that has one. */
   readonly permanentFaults = new Map<Uid, PermanentFault>();
   readonly #schedule: Schedule;
@@ -272,6 +266,7 @@ export class Nemesis {
     this.world = world;
     this.participants = participants;
     this.membersClients = new MembersClients(world);
+    this.oldFiles = new OldFiles(world);
     this.#schedule = schedule;
     this.#updateNetwork();
   }
@@ -321,41 +316,9 @@ export class Nemesis {
     if (this.permanentFaults.get(uid)?.how !== 'paused') this.world.machine(uid).resume();
   }
 
-  /**
-   * Kills a server, and starts it without its latest files. Does nothing unless it, and every
-   * server that is wiped already, has a witness that is not wiped.
-   */
-  wipe(action: { readonly uid: Uid; readonly downMs: number; readonly leftover?: Leftover }): void {
-    const { world } = this;
-    const { uid, leftover = 'nothing' } = action;
-    const machine = world.machine(uid);
-    const files = leftover === 'old copy' ? this.backups.get(uid) : leftoverOf(machine, leftover);
-    // A server that has joined cannot start without a state: its name is taken.
-    if (machine.replica === null || !files || !(files.state || world.founders.includes(uid)))
-      return;
-    const witnesses = new Map(this.#witnesses).set(uid, findWitnesses(world, uid, files));
-    const isSeen = (peers: readonly Uid[]) => peers.some((peer) => !witnesses.has(peer));
-    if (![...witnesses.values()].every(isSeen)) return;
-    this.#witnesses = witnesses;
-    this.recordDowntime(action).kill();
-    const wiped = createWipedMachine(world, uid, files);
-    world.wipedMachines.set(uid, wiped);
-    wiped.start();
-  }
-
-  /** Kills a server, and gives its files a new stamp: a false alarm, which must stop nobody. */
-  moveFiles(action: { readonly uid: Uid; readonly downMs: number }): void {
-    if (this.world.machine(action.uid).replica === null) return;
-    const machine = this.recordDowntime(action);
-    machine.kill();
-    machine.idFiles = machine.idFiles.copied();
-  }
-
   /** Starts a server on its real disk, unless it is permanently down or paused. */
   #start(uid: Uid): void {
-    this.world.wipedMachines.get(uid)?.kill();
-    this.world.wipedMachines.delete(uid);
-    this.#witnesses.delete(uid);
+    this.oldFiles.endWipe(uid);
     const faultType = this.permanentFaults.get(uid)?.how;
     if (faultType !== 'down' && faultType !== 'paused') this.world.machine(uid).rejoin();
   }

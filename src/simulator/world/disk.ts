@@ -4,8 +4,8 @@
  * A real save has four steps: write a temporary file, fsync it, rename it, fsync the directory. A
  * *killed process* loses nothing that was written. A *power cut* undoes a random number of the
  * renames since the directory was last fsynced. A file that was renamed without an fsync may
- * survive the power cut but be empty. The state file may also be lost. To detect that, the first
- * save creates a second file, the *marker*.
+ * survive the power cut but be empty. The state file may also be lost. A real server detects that
+ * with its file of ids. Here the disk keeps a *marker* from the first save on.
  *
  * A bit may flip, so that the disk returns different data than was written. A real server detects
  * that with a checksum. Here the disk simply remembers the flip.
@@ -16,6 +16,7 @@
 import type { ServerState } from '../../state.ts';
 import type { DiskLoss } from '../../trace/events.ts';
 import type { Random } from './random.ts';
+import type { TRUST_RULES } from './skipped-trust-rules.ts';
 
 /** The steps of a save, in order. */
 export const SAVE_STEPS = ['write', 'sync', 'rename', 'sync directory'] as const;
@@ -39,7 +40,7 @@ export type SkippableStep =
   | SaveStep
   | 'checksum' // verifying the checksum of the state file
   | 'storage ids' // checking each peer's random disk id, to detect that it has lost its state
-  | 'vouching' // waiting for all peers, if the state is empty or may be a copy
+  | (typeof TRUST_RULES)[number]
   | (typeof JOURNAL_STEP)[keyof typeof JOURNAL_STEP];
 
 /** A step of a save or a load. */

@@ -12,9 +12,12 @@
  */
 
 import type { Uid } from '../../composable-paxos.ts';
-import type { ClientAddress, Environment, Storage, Timer } from '../../environment.ts';
+import type { ClientAddress, Environment, Timer } from '../../environment.ts';
 import { MAX_NUMBER } from '../../fields.ts';
 import { LinkCheck } from '../../layers/link-check.ts';
+import { HeldTimers } from '../../layers/lost-disk/held-timers.ts';
+import type { IdRecord } from '../../layers/lost-disk/id-record.ts';
+import { readOutline } from '../../layers/lost-disk/storage-id-claims.ts';
 import type { Claim } from '../../layers/lost-disk/storage-ids.ts';
 import { type StorageMessage, Vouching } from '../../layers/lost-disk/vouching.ts';
 import { isInstanceMessage, type Message, type PeerMessage, type Reply } from '../../messages.ts';
@@ -40,11 +43,12 @@ import {
   type SkippableStep,
   type Step,
 } from './disk.ts';
-import { IdFiles } from './id-files.ts';
 import { DiskError, InjectedCrashError } from './injected-faults.ts';
 import { JournalDisk } from './journal-disk.ts';
 import type { Datagram } from './network.ts';
 import { Random } from './random.ts';
+import { recordAfterFounding, type ServerFiles, viewDirectory } from './server-files.ts';
+import { claimAsSeen, filesAsSeen, peerFilesAsSeen } from './skipped-trust-rules.ts';
 import type { TimerEntry } from './timer-queue.ts';
 
 export type ReplicaClass = new (
@@ -84,8 +88,6 @@ const ROUNDING_ERROR_MS = 1e-6;
 /** The traced reason for rejecting a number that exceeds the limit of the wire format. */
 const NUMBER_TOO_LARGE = `its instance or proposal number exceeds the limit of ${MAX_NUMBER}`;
 
-/** Matches a list of server names without duplicates. */
-
 /** The services that the simulated world provides to a machine. */
 export interface MachineHost {
   readonly seed: string | number;
@@ -106,6 +108,8 @@ export interface MachineHost {
   /** True time in milliseconds. */
   readonly nowMs: number;
   readonly trace: (event: TraceEvent) => void;
+  /** Returns the files that a peer has in this machine's state directory. */
+  filesBeside(uid: Uid): ServerFiles;
   /** Schedules `action` after `delayMs` of true time. */
   later(delayMs: number, action: () => void): TimerEntry;
   /** Sends a datagram through the network. */
@@ -148,14 +152,13 @@ export class Machine {
   members: readonly Uid[];
   /** The replica class for this machine; null to use the same as the rest of the cluster. */
   replicaClass: ReplicaClass | null = null;
-  idFiles: IdFiles;
+  /** The file of storage ids. It is saved atomically. */
+  record: IdRecord | null;
   #replica: ReplicatedValue | null = null;
   #vouching: Vouching | null = null;
   /** The number of queries and reports sent. */
   #storageSeq = 0;
   #linkCheck: LinkCheck | null = null;
-  /** Whether the running process has found a state on its disk, or has saved one. */
-  #hasSavedState = false;
   /** The base class's `start` loads the state, so a start without a load has not reached it. */
   #hasBegunLoad = false;
   /** How often the process has been started. */
@@ -186,7 +189,7 @@ export class Machine {
     this.disk = world.hasJournals ? new JournalDisk() : new Disk();
     this.#diskRandom = new Random(world.seed, 'disk', uid);
     const hasMetPeers = world.founders.includes(uid) && !world.isUnfounded;
-    this.idFiles = hasMetPeers ? IdFiles.afterFounding(uid, world.founders) : new IdFiles();
+    this.record = hasMetPeers ? recordAfterFounding(uid, world.founders) : null;
   }
 
   /** Whether the server exited because it is no longer a member and no other server needs it. */
@@ -195,6 +198,11 @@ export class Machine {
   /** The running replica, or null when the process is down. */
   get replica(): ReplicatedValue | null {
     return this.#replica;
+  }
+
+  /** The files that would survive a power cut. */
+  get files(): ServerFiles {
+    return { state: this.disk.synced, record: this.record };
   }
 
   /** Whether the running server waits for its peers to vouch for it. */
@@ -217,8 +225,7 @@ export class Machine {
     }
     this.#replica = replica;
     this.#linkCheck = new LinkCheck(this.members, () => replica.knownServers, findKeptLinks);
-    const vouching = this.#createVouching(replica);
-    this.#vouching = vouching;
+    this.#vouching = null; // until the replica loads its state
     this.#hasBegunLoad = false;
     this.runTurn(() => {
       try {
@@ -227,10 +234,10 @@ export class Machine {
         // Also after a throw: a missing `super.start()` may be the cause.
         if (!this.#hasBegunLoad) Machine.onMissedStart(replica);
       }
+      this.#vouching?.start();
       // Broken on purpose: the server takes every peer's word for granted.
       if (this.#world.skippedSaveSteps.includes('vouching'))
-        for (const peer of vouching.waitsFor) vouching.takeWordOf(peer);
-      vouching.start();
+        for (const peer of replica.uids) this.#vouching?.takeWordOf(peer);
     });
   }
 
@@ -258,7 +265,10 @@ export class Machine {
     const stop = () => {
       if (incarnation !== this.#incarnation) return;
       this.runTurn(
-        () => this.#replica?.stop(),
+        () => {
+          this.#replica?.stop();
+          this.#vouching?.stop();
+        },
         () => this.#resetProcess(),
       );
     };
@@ -390,7 +400,8 @@ export class Machine {
 
   receiveStorageMessage(from: Uid, message: StorageMessage): void {
     if (this.#world.skippedSaveSteps.includes('storage ids')) return;
-    this.runTurn(() => this.#vouching?.receive(from, message));
+    const storageIds = claimAsSeen(message.storageIds, this.#world.skippedSaveSteps);
+    this.runTurn(() => this.#vouching?.receive(from, { ...message, storageIds }));
   }
 
   #rejectionReason(from: Uid, datagram: Datagram): string | null {
@@ -400,7 +411,8 @@ export class Machine {
     if (!fitsOnTheWire(message)) return NUMBER_TOO_LARGE;
     if (storageIds === undefined || this.#world.skippedSaveSteps.includes('storage ids'))
       return null;
-    return this.#vouching?.admit(from, storageIds)?.why ?? null;
+    const claim = claimAsSeen(storageIds, this.#world.skippedSaveSteps);
+    return this.#vouching?.admit(from, claim)?.why ?? null;
   }
 
   #claim(): Claim | undefined {
@@ -408,24 +420,41 @@ export class Machine {
     return claim && this.#world.omitsSaveCounts ? { ...claim, saves: {} } : claim;
   }
 
-  #createVouching(replica: ReplicatedValue): Vouching {
+  #createVouching(replica: ReplicatedValue, stored: unknown, timers: HeldTimers): Vouching {
     const { uid } = this;
     const world = this.#world;
+    const { skippedSaveSteps, omitsSaveCounts } = world;
     const random = new Random(world.seed, 'storage id', uid, this.#incarnation);
-    this.#hasSavedState = this.idFiles.copy !== null || !this.disk.isEmpty;
-    const write = (action: () => void) => this.#afterSaves(action);
-    const files = this.idFiles.open(() => this.#hasSavedState, write);
-    return new Vouching(replica, files, {
-      clock: { after: (delayMs, action) => this.#setTimer(delayMs, action) },
+    const directory = viewDirectory((peer) => world.filesBeside(peer), world.founders);
+    const files = { record: this.record, state: readOutline(stored) };
+    // The renewal of a stamp is no turn, so that it does not change a recorded run.
+    const run = (action: () => void) => {
+      if (this.isWaiting) this.runTurn(action);
+      else if (this.#replica !== null) action();
+    };
+    return new Vouching(replica, filesAsSeen(files, uid, skippedSaveSteps), {
+      clock: {
+        now: () => this.clock.now(this.#nowMs),
+        after: (delayMs, action) =>
+          omitsSaveCounts && !this.isWaiting
+            ? { cancel() {} }
+            : this.#setTimer(delayMs, action, run),
+      },
+      peerFiles: peerFilesAsSeen(directory, skippedSaveSteps),
+      isJoining: !world.founders.includes(uid) && stored === null,
       random: () => random.next(),
-      isJoining: !world.founders.includes(uid) && !this.#hasSavedState,
+      saveRecord: (record) =>
+        this.#afterSaves(() => {
+          this.record = omitsSaveCounts ? { ...record, hasState: false, saves: 0 } : record;
+        }),
+      reachable: () => [],
       send: (to, message) => {
         this.#storageSeq += 1;
         const seq = this.#storageSeq;
         this.#afterSaves(() => world.carryStorageMessage(uid, to, seq, message));
       },
       isQuorumEnough: () => false,
-      onVouched: () => {},
+      onVouched: () => timers.release(),
       onRefused: (error) => {
         throw error;
       },
@@ -522,7 +551,7 @@ export class Machine {
     if (loss === 'memory') return null;
     if (loss === 'unsynced') return this.disk.powerCut(this.#diskRandom.next());
     this.disk.lose();
-    if (this.disk.isLost) this.idFiles = new IdFiles(); // otherwise it had no state to lose
+    if (this.disk.isLost) this.record = null; // otherwise it had no state to lose
     return 'disk';
   }
 
@@ -545,15 +574,16 @@ export class Machine {
     const world = this.#world;
     const random = new Random(world.seed, 'chance', this.uid, this.#incarnation);
     const disk = this.disk.open(world.skippedSaveSteps);
-    const storage: Storage = {
-      load: () => this.#load(disk),
-      save: (state) => this.#save(disk, state),
+    const clock = {
+      after: (delayMs: number, action: () => void) => this.#setTimer(delayMs, action),
     };
+    const timers = new HeldTimers(clock, () => this.isWaiting);
+    const storage = { save: (state: ServerState) => this.#save(disk, state) };
     return {
       clock: {
         now: () => this.clock.now(this.#nowMs),
         wallNow: () => this.clock.wallNow(this.#nowMs),
-        after: (delayMs, action) => this.#setTimer(delayMs, action),
+        after: (delayMs, action) => timers.after(delayMs, action),
       },
       random: () => random.next(),
       places: placeholderAddresses(this.members),
@@ -565,10 +595,16 @@ export class Machine {
         waitsFor: () => (this.isWaiting && this.#vouching?.waitsFor) || [],
       },
       storage: {
-        load: () => this.#vouching?.load(storage),
+        load: () => {
+          const stored = this.#load(disk);
+          this.#vouching = this.#replica && this.#createVouching(this.#replica, stored, timers);
+          return stored;
+        },
         save: (state) => {
           this.#activeLinkCheck?.checkState(state);
-          this.#vouching?.save(storage, state);
+          if (this.#vouching === null)
+            storage.save(state); // a layer has replaced `load`
+          else this.#vouching.save(storage, state);
         },
       },
       trace: (event) => {
@@ -582,7 +618,7 @@ export class Machine {
     return this.#world.checksLinks ? this.#linkCheck : null;
   }
 
-  #setTimer(delayMs: number, action: () => void): Timer {
+  #setTimer(delayMs: number, action: () => void, run?: (action: () => void) => void): Timer {
     if (typeof action !== 'function') {
       throw new TypeError('clock.after takes the delay first, and then the callback');
     }
@@ -598,6 +634,8 @@ export class Machine {
         entry = world.later(remainingMs / this.clock.rate, fire);
       } else if (this.#isSuspended) {
         this.#heldEvents.push(fire);
+      } else if (run !== undefined) {
+        run(action);
       } else {
         this.runTurn(action);
       }
@@ -633,9 +671,7 @@ export class Machine {
     for (const step of disk.beforeLoad()) this.#performStep(step);
     if (this.disk.isLost) throw new DiskError(STATE_IS_MISSING);
     try {
-      const state = disk.load();
-      this.#hasSavedState ||= state !== null;
-      return state;
+      return disk.load();
     } catch (error) {
       throw new DiskError(isError(error) ? error.message : String(error));
     }
@@ -650,7 +686,7 @@ export class Machine {
   }
 
   #save(disk: OpenDisk, stateWithCounts: ServerState): void {
-    const { saves: _, ...state } = stateWithCounts;
+    const { saves: _saves, storageIds: _ids, ...state } = stateWithCounts;
     this.#turnElapsedMs += this.saveMs;
     for (const step of disk.save(this.#world.omitsSaveCounts ? state : stateWithCounts)) {
       if (step.step === this.#failingStep) {
@@ -660,7 +696,6 @@ export class Machine {
       this.#performStep(step);
     }
     this.#hasSavedThisTurn = true;
-    this.#hasSavedState = true;
     this.trace(savedEvent(state));
   }
 

@@ -22,6 +22,8 @@ import type { SkippableStep } from './disk.ts';
 import { type Forgery, forge } from './forger.ts';
 import { type Answer, Machine, type MachineHost, type ReplicaClass } from './machine.ts';
 import { type Datagram, Network } from './network.ts';
+import { NO_FILES, type ServerFiles } from './server-files.ts';
+import { TRUST_RULES } from './skipped-trust-rules.ts';
 import { TrueTime } from './true-time.ts';
 
 /** The receiver id that the network uses for replies to clients. */
@@ -56,6 +58,8 @@ export interface WorldOptions {
   readonly skippedSaveSteps?: readonly SkippableStep[];
   /** If true, the founders begin with empty directories. Otherwise they have met already. */
   readonly isUnfounded?: boolean;
+  /** If true, all servers keep their files in one directory, and can read each other's. */
+  readonly sharesDirectory?: boolean;
   /** If true, each save appends to a journal. Otherwise it replaces the state file. */
   readonly hasJournals?: boolean;
   /**
@@ -89,6 +93,7 @@ export class World extends TrueTime implements MachineHost {
   skippedSaveSteps: readonly SkippableStep[];
   readonly hasJournals: boolean;
   readonly isUnfounded: boolean;
+  readonly sharesDirectory: boolean;
   readonly checksLinks: boolean;
   readonly network: Network;
   readonly machines: ReadonlyMap<Uid, Machine>;
@@ -120,6 +125,7 @@ export class World extends TrueTime implements MachineHost {
     this.skippedSaveSteps = options.skippedSaveSteps ?? [];
     this.hasJournals = options.hasJournals ?? false;
     this.isUnfounded = options.isUnfounded ?? false;
+    this.sharesDirectory = options.sharesDirectory ?? false;
     this.checksLinks = options.checksLinks ?? false;
     this.trace = options.trace;
     this.#wrong = options.wrong;
@@ -137,7 +143,13 @@ export class World extends TrueTime implements MachineHost {
    * step of its saves must show the harm of that, and not be stopped as an old copy first.
    */
   get omitsSaveCounts(): boolean {
-    return this.#byHand || this.skippedSaveSteps.some((step) => step !== 'vouching');
+    const isTrustRule = (step: string) => TRUST_RULES.some((rule) => rule === step);
+    return this.#byHand || !this.skippedSaveSteps.every(isTrustRule);
+  }
+
+  /** Returns the files of a server that its peers can see in their own directory. */
+  filesBeside(uid: Uid): ServerFiles {
+    return this.sharesDirectory ? this.receiverAt(uid).files : NO_FILES;
   }
 
   /** Returns the machine of this uid. Throws if there is none. */

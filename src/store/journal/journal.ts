@@ -244,17 +244,9 @@ class NextJournal {
  * caller must report the error, because saves may be missing.
  */
 export function readUpToGap(source: JournalSource): { state: object; gap: JournalGapError | null } {
-  return replayUpToGap(source, applyJournalEntry);
-}
-
-/** Like `readUpToGap`, but lets `apply` decide what to keep of each line. */
-export function replayUpToGap(
-  source: JournalSource,
-  apply: typeof applyJournalEntry,
-): ReturnType<typeof readUpToGap> {
   let state: object | null = null;
   try {
-    for (const line of readJournalEntries(source)) state = apply(state, line);
+    for (const line of readJournalEntries(source)) state = applyJournalEntry(state, line);
   } catch (error) {
     if (error instanceof JournalGapError && state !== null) return { state, gap: error };
     throw error;

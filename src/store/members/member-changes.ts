@@ -196,6 +196,14 @@ export function MemberChanges<TBase extends Constructor<Members>>(Base: TBase) {
       if (typeof next === 'string') return this.refuseAfterRead(client, message, next);
 
       const { members } = next;
+      const unknown = Object.keys(members).find((uid) => this.#lacksAddress(members, uid));
+      if (unknown !== undefined) {
+        return this.refuseAfterRead(
+          client,
+          message,
+          `the cluster file lacks the founder ${unknown}`,
+        );
+      }
       const link = this.#newLink(next, requestId);
       this.#pending = {
         message,
@@ -210,6 +218,11 @@ export function MemberChanges<TBase extends Constructor<Members>>(Base: TBase) {
       this.invalidateProgressReports();
       this.#proposeOrRefuse();
       if (this.#pending?.isSafe === false) this.#pollNewMembers(votersOf(members));
+    }
+
+    /** Whether the cluster file was edited before the first change, which records the addresses. */
+    #lacksAddress(members: Roster, uid: Uid): boolean {
+      return this.environment.places !== undefined && members[uid]?.address === PLACEHOLDER_ADDRESS;
     }
 
     #newLink({ members, used }: Pick<MembersLink, 'members' | 'used'>, by: RequestId): MembersLink {

@@ -11,12 +11,7 @@ import { suite, type TestContext, test } from 'node:test';
 import { JournalFile } from '../../../src/io/disk/journal-file.ts';
 import { JsonStateFile } from '../../../src/io/disk/json-state-file.ts';
 import type { FileSystem } from '../../../src/io/disk/state-directory.ts';
-import {
-  readServerState,
-  type ServerState,
-  STATE_IS_MISSING,
-  stateAfterDiskLoss,
-} from '../../../src/state.ts';
+import { readServerState, type ServerState, stateAfterDiskLoss } from '../../../src/state.ts';
 import { Journal } from '../../../src/store/journal/journal.ts';
 import { FILLER } from '../../../src/store/journal/journal-lines.ts';
 import { FatalStateError } from '../../../src/validation/cluster-check.ts';
@@ -78,8 +73,7 @@ const JOURNAL_CREATED = [
   'rename',
   'fsync directory',
 ];
-const MARKED = ['write A.mark', 'fsync A.mark', 'fsync directory'];
-const JSON_REPLACED = ['write A.json.tmp', 'fsync A.json.tmp', 'rename', 'fsync directory'];
+const JSON_REMOVED = ['remove A.json', 'fsync directory'];
 const APPENDED = ['write A.journal', 'fdatasync A.journal'];
 
 suite('A journal file', () => {
@@ -94,7 +88,7 @@ suite('A journal file', () => {
     const calls: string[] = [];
     const file = open(directory, recordingCalls(calls), 0);
     file.save(stateAt(1));
-    assert.deepEqual(calls.splice(0), [...JOURNAL_CREATED, ...MARKED, ...JSON_REPLACED]);
+    assert.deepEqual(calls.splice(0), JOURNAL_CREATED);
     file.save(stateAt(2));
     file.save(stateAt(3));
     assert.deepEqual(calls.splice(0), [...APPENDED, ...APPENDED]);
@@ -175,15 +169,6 @@ suite('A journal file', () => {
     }
   });
 
-  test('that loses its filler under a running server is written again', (t) => {
-    const directory = temporaryDirectory(t);
-    const file = open(directory);
-    file.save(stateAt(1));
-    fs.truncateSync(file.path, readFileSync(file.path).indexOf(FILLER));
-    file.save(stateAt(2));
-    assert.deepEqual(open(directory).load(), stateAt(2));
-  });
-
   test('syncs a large compacted journal incrementally while writing it', (t) => {
     const directory = temporaryDirectory(t);
     const calls: string[] = [];
@@ -218,20 +203,6 @@ suite('A journal file', () => {
     assert.throws(() => open(directory).load(), { message: 'it is empty' });
   });
 
-  test('that was deleted is reported as missing, not as new', NEEDS_UNLINK, (t) => {
-    const directory = temporaryDirectory(t);
-    open(directory).save(stateAt(1));
-    fs.unlinkSync(join(directory, 'A.journal'));
-    assert.throws(() => open(directory).load(), { message: STATE_IS_MISSING });
-    assert.throws(() => new JsonStateFile(directory, 'A').load(), { message: STATE_IS_MISSING });
-    const areLost = () =>
-      [open(directory), new JsonStateFile(directory, 'A')].map((it) => it.isLost);
-    assert.deepEqual(areLost(), [true, true]);
-    open(directory).saveAsLost(['A']);
-    assert.deepEqual(open(directory).load(), stateAfterDiskLoss('A', ['A']));
-    assert.deepEqual(areLost(), [false, false]);
-  });
-
   test('that is a directory is refused', (t) => {
     const directory = temporaryDirectory(t);
     fs.mkdirSync(join(directory, 'A.journal'));
@@ -251,7 +222,6 @@ suite('A journal of version 1', () => {
         const directory = temporaryDirectory(t);
         const file = open(directory);
         fs.copyFileSync(storedData(release, 'journal/A.journal'), file.path);
-        file.reportRepairsTo(() => assert.fail('no other program has changed the file'));
         const state = file.load() as ServerState;
         assert.deepEqual([state.currentValue, isVersion2(file.path)], ['grüße', false]);
         file[trigger](state);
@@ -272,18 +242,18 @@ suite('A state directory in the other file format (JSON or journal)', () => {
     return directory;
   }
 
-  test('is migrated: the JSON file is replaced only after the journal is synced', (t) => {
+  test('is migrated: the JSON file is removed only after the journal is synced', (t) => {
     const directory = withJson(t);
     const calls: string[] = [];
     const file = open(directory, recordingCalls(calls));
     assert.deepEqual(file.load(), stateAt(7));
     assert.equal(file.takesOver, join(directory, 'A.json'));
-    assert.deepEqual(fs.readdirSync(directory).sort(), ['A.json', 'A.mark']);
+    assert.deepEqual(fs.readdirSync(directory).sort(), ['A.json']);
     calls.length = 0;
     file.save(stateAt(8));
-    assert.deepEqual(calls, [...JOURNAL_CREATED, ...JSON_REPLACED]);
+    assert.deepEqual(calls, [...JOURNAL_CREATED, ...JSON_REMOVED]);
     assert.equal(file.takesOver, null);
-    assert.deepEqual(fs.readdirSync(directory).sort(), ['A.journal', 'A.json', 'A.mark']);
+    assert.deepEqual(fs.readdirSync(directory).sort(), ['A.journal']);
     assert.deepEqual(open(directory).load(), stateAt(8));
   });
 
@@ -303,7 +273,6 @@ suite('A state directory in the other file format (JSON or journal)', () => {
     const path = join(directory, 'A.json');
     writeFileSync(path, readFileSync(path, 'utf8').replace(':7', ':8'));
     assert.throws(() => open(directory).load(), /^Error: its checksum is wrong/);
-    assert.equal(open(directory).isLost, false);
     assert.equal(existsSync(path), true);
   });
 

@@ -1,10 +1,10 @@
 /** Real servers whose state directory is reset or changed while they run. */
 import assert from 'node:assert/strict';
-import { existsSync, mkdirSync, readdirSync, renameSync, unlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, renameSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { NEEDS_SIGNALS, NEEDS_UNLINK } from '../../support/platform.ts';
-import { client, Program, prepareCluster, run, startCluster } from '../../support/processes.ts';
+import { client, Program, prepareCluster, startCluster } from '../../support/processes.ts';
 
 for (const flag of ['--master', '--store', '--leaderless']) {
   test(
@@ -25,28 +25,23 @@ for (const flag of ['--master', '--store', '--leaderless']) {
   );
 }
 
-test('a quiet server names the file that it repairs when it stops', NEEDS_SIGNALS, async (t) => {
-  const cluster = await startCluster(t, { uids: ['A'], flags: ['-q'] });
-  const server = cluster.server('A');
-  assert.equal((await client(cluster, 'A', 'kept')).code, 0);
-  await server.interrupt();
-  const idFile = join(cluster.stateDirectory, 'A.ids');
-  unlinkSync(idFile);
-  await server.start();
-  await cluster.waitFor('the start to write the storage ids again', () => existsSync(idFile));
-  writeFileSync(server.stateFile, '');
-  const { code, stdout } = await server.interrupt();
-  assert.equal(code, 0);
-  assert.equal(stdout.match(/^warning: .*A\.json/gm)?.length, 1);
-  assert.ok(cluster.agreesOn('kept'));
-});
-
-test('a marker that is no file gets one line, and no stack', async (t) => {
-  const cluster = await prepareCluster(t);
-  mkdirSync(join(cluster.stateDirectory, 'A.mark'), { recursive: true });
-  const { stderr } = await run('server.ts', ...cluster.server('A').commandLine('--rejoin'));
-  assert.match(stderr, /^error: .*A\.mark cannot be read: .*\n$/);
-});
+test(
+  'an idle server names a changed file when it stops, and keeps its own',
+  NEEDS_SIGNALS,
+  async (t) => {
+    const cluster = await startCluster(t, { uids: ['A'], flags: ['-q'] });
+    const server = cluster.server('A');
+    assert.equal((await client(cluster, 'A', 'kept')).code, 0);
+    await cluster.waitFor('the value on disk', () => cluster.agreesOn('kept'));
+    writeFileSync(server.stateFile, '');
+    const { code, stderr } = await server.interrupt();
+    assert.equal(code, 1);
+    assert.match(stderr, /A\.json\.conflict\. To go on with that state, rename it to A\.json/);
+    renameSync(`${server.stateFile}.conflict`, server.stateFile);
+    await server.start();
+    assert.match((await client(cluster, 'A', '--read')).stdout, /kept/);
+  },
+);
 
 test('after its folder is renamed, a server advises only a restart', NEEDS_UNLINK, async (t) => {
   const cluster = await prepareCluster(t, { uids: ['A'] });
@@ -72,12 +67,9 @@ test('after its folder is renamed, a server advises only a restart', NEEDS_UNLIN
 });
 
 test('a server does not save its first state into a directory that was emptied', async (t) => {
-  const cluster = await prepareCluster(t, { uids: ['A', 'B'] });
+  const cluster = await startCluster(t, { uids: ['A'] });
   const server = cluster.server('A');
-  const idPath = join(cluster.stateDirectory, 'A.ids');
-  await server.start();
-  await server.waitFor('its storage ids', () => existsSync(idPath));
-  unlinkSync(idPath);
+  unlinkSync(join(cluster.stateDirectory, 'A.ids'));
   await cluster.propose('A', 'old');
   assert.equal((await server.program.end()).code, 1);
   assert.deepEqual(readdirSync(cluster.stateDirectory), []);

@@ -1,16 +1,16 @@
-/** A server stops if its files are taken away, and writes them again if they are only changed. */
+/** A server stops if its files are taken away or changed, and repairs nothing. */
 
 import assert from 'node:assert/strict';
 import * as fs from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { Failure } from '../../../src/io/cli/failure.ts';
 import { removeTree } from '../../../src/io/cli/remove-tree.ts';
 import { JournalFile } from '../../../src/io/disk/journal-file.ts';
 import { JsonStateFile } from '../../../src/io/disk/json-state-file.ts';
-import { FilesTakenError } from '../../../src/io/disk/own-files.ts';
+import { ConflictError, FilesTakenError } from '../../../src/io/disk/own-files.ts';
 import { readStateOnDisk } from '../../../src/io/disk/read-state.ts';
-import { type FileSystem, StateDirectory } from '../../../src/io/disk/state-directory.ts';
+import type { FileSystem } from '../../../src/io/disk/state-directory.ts';
 import { StorageIdFile } from '../../../src/io/disk/storage-id-file.ts';
 import { createRecord } from '../../../src/layers/lost-disk/id-record.ts';
 import { type ServerState, stateAfterDiskLoss } from '../../../src/state.ts';
@@ -32,7 +32,7 @@ type Open = (
   t: TestContext,
   directory: string,
   system?: FileSystem,
-) => { path: string; save: (n: number) => void; repair?: () => void };
+) => { path: string; save: (n: number) => void; check: () => void };
 
 function opener(File: typeof JournalFile | typeof JsonStateFile, growth = 1): Open {
   return (t, directory, system = fs) => {
@@ -40,7 +40,7 @@ function opener(File: typeof JournalFile | typeof JsonStateFile, growth = 1): Op
     t.after(() => file.close());
     file.load();
     const save = (n: number) => file.save(stateWith(`${n}`.repeat(growth ** n), n));
-    return { path: file.path, save, repair: () => file.repair() };
+    return { path: file.path, save, check: () => file.check() };
   };
 }
 
@@ -54,12 +54,8 @@ const FILES: Readonly<Record<string, Open>> = {
     const file = new StorageIdFile(directory, 'A');
     t.after(() => file.close());
     file.load();
-    const save = (n: number) => {
-      const record = recordWith('0000000a', { B: `r${n}` });
-      file.copy.save(record);
-      file.save(record);
-    };
-    return { path: file.path, save };
+    const save = (n: number) => file.save(recordWith('0000000a', { B: `r${n}` }));
+    return { path: file.path, save, check: () => file.check() };
   },
 };
 
@@ -91,6 +87,9 @@ const CHANGES: Readonly<Record<string, (paths: Paths) => void>> = {
     fs.writeFileSync(path, `\r\n${fs.readFileSync(path, 'utf8')}`),
   'a backup is copied into the file': ({ path, backup }) =>
     fs.writeFileSync(path, fs.readFileSync(join(backup, basename(path)))),
+  'a backup is moved over the file': ({ path, backup }) =>
+    fs.renameSync(join(backup, basename(path)), path),
+  'the file is emptied': ({ path }) => fs.truncateSync(path),
 };
 
 /** Returns the name and contents of each file that a restart could find. */
@@ -112,30 +111,25 @@ function saveTwice(t: TestContext, open: Open, restarts: boolean) {
   return { ...(restarts ? open(t, directory) : first), directory, backup };
 }
 
-/** Returns what a restart would find. */
-function reload(directory: string) {
-  const idFile = new StorageIdFile(directory, 'A');
-  const ids = idFile.load();
-  idFile.close();
-  return { ids, state: readStateOnDisk(directory, 'A') };
-}
-
 for (const [kind, open] of Object.entries(FILES)) {
-  suite(`The latest version of ${kind} is written again`, NEEDS_UNLINK, () => {
+  suite(`A change of ${kind} fails the next save or check, and stays`, NEEDS_UNLINK, () => {
     for (const [change, cause] of Object.entries(CHANGES)) {
       test(`after ${change}`, (t) => {
-        for (const restarts of [false, true]) {
-          const [changed, control] = [saveTwice(t, open, restarts), saveTwice(t, open, restarts)];
-          if (changed.repair !== undefined) {
-            cause(changed);
-            changed.repair();
-            assert.deepEqual(reload(changed.directory), reload(control.directory));
-          }
-          cause(changed);
-          for (const n of [3, 1]) {
-            for (const file of [changed, control]) file.save(n);
-            assert.deepEqual(reload(changed.directory), reload(control.directory));
-          }
+        for (const [restarts, step] of [
+          [false, 'save'],
+          [true, 'save'],
+          [false, 'check'],
+        ] as const) {
+          const file = saveTwice(t, open, restarts);
+          const { directory, path } = file;
+          const own = readStateOnDisk(directory, 'A');
+          cause(file);
+          const foreign = fs.readFileSync(path);
+          assert.throws(() => file[step](3), own === null ? FilesTakenError : ConflictError);
+          assert.deepEqual(fs.readFileSync(path), foreign);
+          if (own === null) continue; // the state has the ids too
+          fs.renameSync(`${path}.conflict`, path);
+          assert.deepEqual(readStateOnDisk(directory, 'A'), own);
         }
       });
     }
@@ -238,7 +232,7 @@ for (const [oddity, statsOf] of Object.entries(UNUSUAL_STATS)) {
   });
 }
 
-test('without inodes or a storage id, a save leaves other contents alone', NEEDS_UNLINK, (t) => {
+test('without inodes, a save leaves other contents alone', NEEDS_UNLINK, (t) => {
   for (const open of [openJson, openJournal]) {
     for (const statsOf of [() => ({ ino: 0 }), (call: number) => ({ ino: call + 1 })]) {
       const directory = temporaryDirectory(t);
@@ -246,47 +240,33 @@ test('without inodes or a storage id, a save leaves other contents alone', NEEDS
       old.save(1);
       removeTree(directory);
       open(t, directory).save(7);
-      assert.throws(() => old.save(2), FilesTakenError);
+      assert.throws(() => old.save(2), Failure);
       assert.equal(readStateOnDisk(directory, 'A')?.currentValue, '7');
     }
   }
 });
 
-/** Opens a state file and its storage ids as a server does, and saves both. */
-function startServer(t: TestContext, file: JournalFile | JsonStateFile, id: string, value: string) {
-  const idFile = new StorageIdFile(dirname(file.path), 'A');
-  t.after(() => [file, idFile].map((opened) => opened.close()));
-  file.identifyDirectoryBy(() => idFile.hasOwnId());
-  idFile.load();
-  file.load();
-  file.save(stateWith(value));
-  idFile.copy.save(recordWith(id));
-  idFile.save(recordWith(id));
-  return idFile;
-}
+test('a second conflict does not overwrite the file of the first', (t) => {
+  const { path, save } = openJson(t, temporaryDirectory(t));
+  save(1);
+  const own = fs.readFileSync(path);
+  for (const file of [path, `${path}.conflict`]) fs.writeFileSync(file, 'precious');
+  assert.throws(() => save(2), ConflictError);
+  assert.equal(fs.readFileSync(`${path}.conflict`, 'utf8'), 'precious');
+  assert.deepEqual(fs.readFileSync(`${path}.conflict-2`), own);
+});
 
-for (const File of [JsonStateFile, JournalFile]) {
-  test(`${File.name} tells an older copy from a reset by the storage id`, NEEDS_UNLINK, (t) => {
-    for (const system of [fs, withStats(() => ({ ino: 0 }))]) {
-      const directory = temporaryDirectory(t);
-      const file = new File(directory, 'A', system);
-      const idFile = startServer(t, file, '0000000a', 'first');
-      const older = fs.readFileSync(file.path);
-      file.save(stateWith('second', 2));
-      fs.writeFileSync(file.path, older);
-      fs.unlinkSync(idFile.path); // the marker has a copy
-      file.save(stateWith('third', 3));
-      assert.equal(readStateOnDisk(directory, 'A')?.currentValue, 'third');
-
-      for (const name of fs.readdirSync(directory)) fs.unlinkSync(join(directory, name));
-      startServer(t, new File(directory, 'A'), '0000000b', 'new');
-      const before = contentsOf(directory);
-      assert.throws(() => file.save(stateWith('fourth', 4)), FilesTakenError);
-      assert.throws(() => idFile.save(recordWith('0000000a')), FilesTakenError);
-      assert.deepEqual(contentsOf(directory), before);
-    }
-  });
-}
+test("a check after a failed save does not take its bytes for another program's", (t) => {
+  const [directory, system] = [temporaryDirectory(t), { ...fs }];
+  const { save, check } = openJournal(t, directory, system);
+  save(1);
+  system.fdatasyncSync = () => {
+    throw Object.assign(new Error('EIO'), { code: 'EIO' });
+  };
+  assert.throws(() => save(2), /EIO/);
+  check();
+  assert.deepEqual(fs.readdirSync(directory), ['A.journal']);
+});
 
 /** Opens a file and saves once. From then on, opening its path fails with the error `code`. */
 function openThenFail(t: TestContext, open: Open, code: string) {
@@ -315,46 +295,13 @@ test('without a free descriptor, a journal notices that it was replaced', NEEDS_
   assert.throws(() => save(2), FilesTakenError);
 });
 
-test('a JSON state file stays a stub once a second server has migrated to a journal', (t) => {
+test('a JSON state file stays removed once a second server has migrated to a journal', (t) => {
   const directory = temporaryDirectory(t);
   const json = openJson(t, directory);
   json.save(1);
   openJournal(t, directory).save(2);
-  assert.throws(() => json.save(3), /newer contents/);
-});
-
-test("a journal is written again if only a second server's torn line follows it", (t) => {
-  const directory = temporaryDirectory(t);
-  const { path, save } = openJournal(t, directory);
-  save(1);
-  const bytes = fs.readFileSync(path);
-  bytes.write(`{"checks${'x'.repeat(1_000)}`, bytes.lastIndexOf('\n') + 1);
-  fs.writeFileSync(path, bytes);
-  save(2);
-  assert.doesNotMatch(fs.readFileSync(path, 'utf8'), /xxx/);
-  assert.equal(readStateOnDisk(directory, 'A')?.currentValue, '2');
-});
-
-test('a save leaves files alone whose storage id it may not read', (t) => {
-  const directory = temporaryDirectory(t);
-  const file = new JsonStateFile(directory, 'A');
-  startServer(t, file, '0000000a', 'first');
-  fs.writeFileSync(file.path, 'another state');
-  t.mock.method(StateDirectory.prototype, 'read', () => {
-    throw Object.assign(new Error('EACCES'), { code: 'EACCES' });
-  });
-  assert.throws(() => file.save(stateWith('second')), FilesTakenError);
-  assert.equal(fs.readFileSync(file.path, 'utf8'), 'another state');
-});
-
-test('the first storage id replaces the placeholder in a file that was reformatted', (t) => {
-  const file = new StorageIdFile(temporaryDirectory(t), 'A');
-  t.after(() => file.close());
-  file.save(recordWith('00000000'));
-  fs.writeFileSync(file.path, ` ${fs.readFileSync(file.path)}`);
-  file.copy.save(recordWith('0000000a'));
-  file.save(recordWith('0000000a'));
-  assert.equal(file.load()?.id, '0000000a');
+  assert.throws(() => json.save(3), FilesTakenError);
+  assert.deepEqual(fs.readdirSync(directory), ['A.journal']);
 });
 
 test('a save renames no file that is open, because WSL loses track of it', (t) => {
@@ -383,20 +330,26 @@ test('a save renames no file that is open, because WSL loses track of it', (t) =
   }
 });
 
-test('a node warns of a repair, and leaves a newer journal alone', NEEDS_UNLINK, async (t) => {
-  const { start, stateDirectory } = await prepareNodes(t, 'A');
-  const path = join(stateDirectory, 'A.journal');
-  const warnings: string[] = [];
-  const node = await start('A', COUNTER, { onWarning: ({ message }) => warnings.push(message) });
-  await node.propose(1, PATIENT);
-  fs.truncateSync(path);
-  await node.propose(2, PATIENT);
-  assert.equal(warnings.filter((message) => message.includes(path)).length, 1);
-  openJournal(t, stateDirectory).save(1_000);
-  await node.close();
-  assert.equal((await node.stopped)?.code, 'STORAGE');
-  assert.equal(readStateOnDisk(stateDirectory, 'A')?.instanceNumber, 1_000);
-});
+for (const event of ['a command', 'close']) {
+  test(`a node whose journal is put back stops at ${event}, and loses nothing`, async (t) => {
+    const { start, stateDirectory } = await prepareNodes(t, 'A');
+    const path = join(stateDirectory, 'A.journal');
+    const node = await start('A', COUNTER);
+    await node.propose(1, PATIENT);
+    const backup = fs.readFileSync(path);
+    await node.propose(2, PATIENT);
+    fs.writeFileSync(path, backup);
+    if (event === 'close') await node.close();
+    else await assertFails(node.propose(4, PATIENT), 'OUTCOME_UNKNOWN');
+    assert.equal((await node.stopped)?.code, 'STORAGE');
+    await assertFails(start('A', COUNTER), 'STORAGE', /A\.journal\.conflict.* rename it/);
+
+    fs.renameSync(`${path}.conflict`, `${path}.aside`);
+    await assertFails(start('A', COUNTER), 'STATE_LOST', /old copy: A\.ids has seen a later one/);
+    fs.renameSync(`${path}.aside`, path);
+    assert.equal(await (await start('A', COUNTER)).read(PATIENT), 3);
+  });
+}
 
 test('a node whose directory is removed confirms nothing, and stops', NEEDS_UNLINK, async (t) => {
   const { start, stateDirectory } = await prepareNodes(t, 'A');

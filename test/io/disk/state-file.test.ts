@@ -11,7 +11,7 @@ import { getSystemErrorMap } from 'node:util';
 import { Failure } from '../../../src/io/cli/failure.ts';
 import { JsonStateFile } from '../../../src/io/disk/json-state-file.ts';
 import { durabilityWarning, type FileSystem } from '../../../src/io/disk/state-directory.ts';
-import { STATE_IS_MISSING, stateAfterDiskLoss } from '../../../src/state.ts';
+import { stateAfterDiskLoss } from '../../../src/state.ts';
 import { quickOrLong } from '../../support/extent.ts';
 import { NEEDS_FILE_MODES, NEEDS_SYMLINKS, skipOnWindows } from '../../support/platform.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
@@ -79,53 +79,15 @@ suite('A state file', () => {
     assert.equal(readFileSync(victim, 'utf8'), 'precious');
   });
 
-  test('fails to load if it was deleted, but loads as null if it never existed', (t) => {
-    const directory = temporaryDirectory(t);
-    const file = new JsonStateFile(directory, 'A');
-    file.save(STATE);
-    fs.unlinkSync(file.path);
-    assert.throws(() => file.load(), { message: STATE_IS_MISSING });
-    assert.throws(() => new JsonStateFile(directory, 'A').load(), { message: STATE_IS_MISSING });
-    assert.equal(new JsonStateFile(directory, 'B').load(), null);
-  });
-
-  test('in the old format loads, and a later deletion of it is detected', (t) => {
+  test('in the old format loads once its directory is synced, and gets a checksum', (t) => {
     const directory = temporaryDirectory(t);
     writeFileSync(join(directory, 'A.json'), JSON.stringify(STATE, null, 2));
-    const calls: string[] = [];
-    const writeSync: FileSystem['writeSync'] = (...args) => {
-      calls.push('write');
-      return fs.writeSync(...args);
-    };
-    const fsyncSync = (file: number) => {
-      calls.push('fsync');
-      fs.fsyncSync(file);
-    };
-    const file = new JsonStateFile(directory, 'A', { ...fs, writeSync, fsyncSync });
+    const fsyncSync = t.mock.fn(fs.fsyncSync);
+    const file = new JsonStateFile(directory, 'A', { ...fs, fsyncSync });
     assert.deepEqual(file.load(), STATE);
-    assert.deepEqual(calls, ['fsync', 'write', 'fsync', 'fsync'], 'directory, then marker');
+    assert.equal(fsyncSync.mock.callCount(), 1);
     file.save(STATE);
     assert.match(readFileSync(file.path, 'utf8'), /^\{"checksum":"[0-9a-f]{16}","uid":"A"/);
-    fs.unlinkSync(file.path);
-    assert.throws(() => file.load(), { message: STATE_IS_MISSING });
-  });
-
-  test('is created by --rejoin and marked as lost, even if one was deleted before', (t) => {
-    const directory = temporaryDirectory(t);
-    const file = new JsonStateFile(directory, 'A');
-    for (const lose of [() => {}, () => fs.unlinkSync(file.path)]) {
-      lose();
-      file.saveAsLost(['A']);
-      assert.deepEqual(file.load(), stateAfterDiskLoss('A', ['A']));
-    }
-  });
-
-  test('is never overwritten by --rejoin, even if the file is empty', (t) => {
-    const file = new JsonStateFile(temporaryDirectory(t), 'A');
-    writeFileSync(file.path, '');
-    assert.equal(file.isLost, false);
-    assert.throws(() => file.saveAsLost(['A']), /A\.json/);
-    assert.equal(readFileSync(file.path, 'utf8'), '');
   });
 
   for (const [code, description] of [

@@ -1,68 +1,127 @@
-/** The parts of the storage id check that need a real file. */
+/** The record of storage ids in a real file: its stamp, and the formats of earlier releases. */
 
 import assert from 'node:assert/strict';
-import { chmodSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import fs from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
-import { suite, test } from 'node:test';
+import { suite, type TestContext, test } from 'node:test';
 import { withChecksum } from '../../../src/io/disk/json-state-file.ts';
-import { StorageIdFile } from '../../../src/io/disk/storage-id-file.ts';
+import { readIdRecord, StorageIdFile } from '../../../src/io/disk/storage-id-file.ts';
 import { createRecord } from '../../../src/layers/lost-disk/id-record.ts';
 import { copyTree } from '../../support/copy.ts';
+import { NEEDS_FILE_MODES } from '../../support/platform.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 
-suite('StorageIdFile', () => {
-  const fields = { isNew: false, hasState: true, olderPeers: ['C'], peers: { B: 'r3' } };
-  const record = createRecord('0a1b2c3d', fields);
+const FIELDS = { isNew: false, hasState: true, peers: { B: 'r3' } };
+const RECORD = createRecord('0a1b2c3d', { ...FIELDS, isOriginal: true });
 
+function saved(t: TestContext, record = RECORD) {
+  const directory = join(temporaryDirectory(t), 'state');
+  const file = new StorageIdFile(directory, 'A');
+  t.after(() => file.close());
+  file.save(record);
+  return { directory, file, path: file.path };
+}
+
+const isOriginal = (directory: string) => readIdRecord(directory, 'A')?.isOriginal;
+
+suite('StorageIdFile', () => {
   test('loads what was saved, and throws on a wrong checksum or a newer format version', (t) => {
-    const directory = temporaryDirectory(t);
-    const file = new StorageIdFile(directory, 'A');
-    assert.equal(file.load(), null);
-    file.save(record);
-    assert.deepEqual(new StorageIdFile(directory, 'A').load(), record);
-    writeFileSync(file.path, readFileSync(file.path, 'utf8').replace('r3', 'r4'));
+    const { file, path } = saved(t);
+    assert.deepEqual(file.load(), RECORD);
+    fs.writeFileSync(path, fs.readFileSync(path, 'utf8').replace('r3', 'r4'));
     assert.throws(() => file.load(), /checksum is wrong/);
-    writeFileSync(file.path, '{"version":3}');
+    fs.writeFileSync(path, '{"version":4}');
     assert.throws(() => file.load(), /newer version/);
   });
 
-  test('loads a record that PowerShell has written in UTF-16', (t) => {
-    const file = new StorageIdFile(temporaryDirectory(t), 'A');
-    writeFileSync(file.path, `\ufeff${JSON.stringify(record)}\r\n`, 'utf16le');
-    assert.deepEqual(file.load(), record);
-    assert.ok(file.hasOwnId());
+  test('gives no stamp to the record of a server that waits', (t) => {
+    assert.equal(isOriginal(saved(t, { ...RECORD, isOriginal: false }).directory), false);
   });
 
-  test('reads which peers have voted from the .mark file of an earlier release', (t) => {
+  test('keeps its stamp through chmod, touch, a hard link and mv', NEEDS_FILE_MODES, (t) => {
+    const { directory, path } = saved(t);
+    const other = temporaryDirectory(t);
+    fs.chmodSync(path, 0o400);
+    fs.utimesSync(path, new Date(), new Date());
+    fs.linkSync(path, `${path}.link`);
+    assert.equal(isOriginal(directory), true);
+    fs.renameSync(path, join(other, 'A.ids'));
+    assert.equal(isOriginal(other), true);
+  });
+
+  test('loses its stamp in a copy, and if a backup is copied over the file', (t) => {
+    const { directory, file, path } = saved(t);
+    copyTree(directory, `${directory}.copy`);
+    assert.equal(isOriginal(`${directory}.copy`), false);
+    const backup = fs.readFileSync(path);
+    file.save(RECORD);
+    fs.writeFileSync(path, backup);
+    assert.equal(isOriginal(directory), false);
+  });
+
+  for (const [system, birthTimeOf] of [
+    ['no birth time', () => 0n],
+    ['the ctime as the birth time', (ctimeNs: bigint) => ctimeNs],
+  ] as const) {
+    test(`with ${system}, trusts the file only until its ctime changes`, (t) => {
+      let [elapsedMs, calls] = [0n, 0n];
+      for (const name of ['statSync', 'fstatSync'] as const) {
+        const real = fs[name];
+        t.mock.method(fs, name, (...args: unknown[]) => {
+          const stats = Reflect.apply(real, fs, args);
+          if (typeof stats?.ino !== 'bigint') return stats;
+          const birthtimeNs = birthTimeOf(elapsedMs * 1_000_000n + ++calls);
+          return Object.assign(stats, { birthtimeNs, ctimeMs: elapsedMs });
+        });
+      }
+      syncBuiltinESMExports();
+      try {
+        const { directory } = saved(t);
+        assert.equal(isOriginal(directory), true);
+        elapsedMs = 60_000n; // a backup has got the same inode
+        assert.equal(isOriginal(directory), false);
+      } finally {
+        t.mock.restoreAll();
+        syncBuiltinESMExports();
+      }
+    });
+  }
+});
+
+suite('readIdRecord converts the files of an earlier release', () => {
+  const OLD = { id: '0a1b2c3d', hasState: true, predatesId: false, olderPeers: [] };
+  const read = (t: TestContext, files: Record<string, string | Uint8Array>) => {
     const directory = temporaryDirectory(t);
-    const file = new StorageIdFile(directory, 'A');
-    assert.equal(file.hasState, false);
-    writeFileSync(join(directory, 'A.mark'), 'A state.\n\nD has vo\nB has voted\n\nC2 has voted\n');
-    assert.equal(file.hasState, true);
-    assert.deepEqual(file.loadPeersWithoutId(), ['B', 'C2']);
+    for (const [name, text] of Object.entries(files)) fs.writeFileSync(join(directory, name), text);
+    return readIdRecord(directory, 'A');
+  };
+  const record = withChecksum({ ...OLD, peers: { B: 'r3' } });
+
+  test('to a record without a stamp, from the file, its copy in the marker, or UTF-16', (t) => {
+    const marker = `A state.\n${record}`;
+    for (const files of [
+      { 'A.ids': record },
+      { 'A.ids': Buffer.from(`\ufeff${record}`, 'utf16le') },
+      { 'A.mark': marker },
+      { 'A.mark': marker, 'A.ids': 'damaged' },
+      { 'A.mark': marker, 'A.ids': withChecksum({ ...OLD, id: '0000000f', peers: {} }) },
+    ]) {
+      assert.deepEqual(read(t, files), createRecord(OLD.id, FIELDS));
+    }
   });
 
-  test('loads a record of version 1, whose server has a vote and no stamp', (t) => {
-    const file = new StorageIdFile(temporaryDirectory(t), 'A');
-    const { isNew, stamp, newPeers, witness, ...fields } = record;
-    writeFileSync(file.path, withChecksum(fields));
-    assert.deepEqual(file.load(), record);
+  test('so that a peer whose id is unknown is known to have run', (t) => {
+    for (const files of [
+      { 'A.mark': 'A state.\n\nD has vo\nB has voted\n' },
+      { 'A.ids': withChecksum({ ...OLD, peers: { B: 'unknown' } }) },
+    ]) {
+      const { hasState, peers, newPeers } = read(t, files) ?? assert.fail();
+      assert.deepEqual([hasState, peers, Object.keys(newPeers)], [true, {}, ['B']]);
+    }
   });
 
-  test('has a stamp that a rename keeps, and that a copy or a chmod changes', (t) => {
-    const [first = '', renamed = '', copy = ''] = ['first', 'renamed', 'copy'].map((name) =>
-      join(temporaryDirectory(t), name),
-    );
-    const stampIn = (directory: string) => new StorageIdFile(directory, 'A').readStamp();
-    mkdirSync(first);
-    assert.equal(stampIn(first), null);
-    const stamp = new StorageIdFile(first, 'A').writeStamp();
-    renameSync(first, renamed);
-    assert.equal(stampIn(renamed), stamp);
-    // The clock of a file system ticks only every few milliseconds.
-    do copyTree(renamed, copy);
-    while (stampIn(copy) === stamp);
-    chmodSync(join(renamed, 'A.stamp'), 0o400);
-    assert.notEqual(stampIn(renamed), stamp);
+  test('so that a server that has met no peer, and has no state, is new', (t) => {
+    assert.equal(read(t, { 'A.ids': withChecksum({ ...OLD, hasState: false, peers: {} }) }), null);
   });
 });

@@ -5,14 +5,8 @@ import fc from 'fast-check';
 import { EMPTY_CHAIN } from '../../../src/chain.ts';
 import { quorumOf, type Uid } from '../../../src/composable-paxos.ts';
 import { LeaderlessReplica } from '../../../src/epaxos/replicas.ts';
-import {
-  createRecord,
-  findRecord,
-  type IdRecord,
-  randomId,
-  UNKNOWN_ID,
-} from '../../../src/layers/lost-disk/id-record.ts';
-import { SaveCounts } from '../../../src/layers/lost-disk/save-counts.ts';
+import { createRecord, type IdRecord, randomId } from '../../../src/layers/lost-disk/id-record.ts';
+import { StampedState } from '../../../src/layers/lost-disk/stamped-state.ts';
 import { readClaim } from '../../../src/layers/lost-disk/storage-id-claims.ts';
 import { StorageIdCheck, WrongStorageError } from '../../../src/layers/lost-disk/storage-ids.ts';
 import type { PeerMessage } from '../../../src/messages.ts';
@@ -33,41 +27,30 @@ class Server {
   readonly instanceNumber = 1;
   isAllowedToVote = true;
   votesFrom: number | null = 1;
-  hasState = true;
-  record: IdRecord | null;
+  record = createRecord(randomId(draw), { isNew: false, isOriginal: true });
   saves = 0;
-  readonly counts: SaveCounts;
-  check: StorageIdCheck;
+  readonly clock = { now: () => 0, after: () => ({ cancel() {} }) };
+  state!: StampedState;
+  check!: StorageIdCheck;
 
-  constructor(uid: Uid, { servers = 'ABC', isUpgraded = false } = {}) {
+  constructor(uid: Uid, { servers = 'ABC' } = {}) {
     this.uid = uid;
     this.uids = [...servers];
     this.quorum = quorumOf(servers.length);
-    this.counts = new SaveCounts(uid);
-    this.record = isUpgraded ? null : createRecord(randomId(draw), { isNew: false });
-    this.check = this.restart();
-  }
-
-  restart(): StorageIdCheck {
-    this.check = new StorageIdCheck(this, this, this.counts, findRecord(this, draw));
-    return this.check;
-  }
-
-  readStamp = () => 'ctime';
-  writeStamp = this.readStamp;
-
-  /** Restarts with fields in its record that only a stored record can have. */
-  restartWith(fields: Partial<IdRecord>): void {
-    this.check.claim();
-    this.record = this.record && { ...this.record, ...fields };
     this.restart();
   }
 
-  load() {
-    return this.record;
+  get counts() {
+    return this.state.counts;
   }
 
-  save(record: IdRecord) {
+  restart(): void {
+    this.state = new StampedState(this.uid, this.record, null, this);
+    this.check = new StorageIdCheck(this, this.state);
+    this.state.saveRecord();
+  }
+
+  saveRecord(record: IdRecord) {
     this.record = record;
     this.saves += 1;
   }
@@ -134,20 +117,27 @@ suite('StorageIdCheck', () => {
     const b = new Server('B');
     a.receive(b);
     b.receive(a);
-    const saves = [a.saves, b.saves];
     for (const server of [a, b]) server.restart();
+    const saves = [a.saves, b.saves];
     assert.deepEqual([a.receive(b), b.receive(a)], ['counts', 'counts']);
     assert.deepEqual([a.saves, b.saves], saves);
   });
 
-  test('keeps the id under which version 1.3 has answered a read without a state', () => {
-    const [a, b] = [new Server('A'), new Server('B')];
-    a.receive(b);
-    b.hasState = false;
-    b.restartWith({ hasState: false, peers: { A: `${a.record?.id}` } });
-    assert.deepEqual([b.receive(a), a.receive(b)], ['counts', 'counts']);
-    b.restartWith({ peers: {} });
-    assert.equal(b.receive(a), 'stops', 'a record without peers shows no read');
+  test('refuses the files that a server has left behind, however often they were saved', () => {
+    const [a, b, c, original] = [
+      new Server('A'),
+      new Server('B'),
+      new Server('C'),
+      new Server('B'),
+    ];
+    original.record = b.record;
+    original.restart();
+    original.counts.own = 99;
+    b.state.update({ moves: { B: 1 } });
+    assert.deepEqual([a.receive(b), c.receive(a)], ['counts', 'counts']);
+    c.restart();
+    assert.deepEqual([c.receive(original), original.receive(c)], ['drops', 'stops']);
+    assert.deepEqual([c.receive(b), b.receive(c)], ['counts', 'counts']);
   });
 
   test('stops a server if a peer has heard of more saves, also through a third server', () => {
@@ -166,16 +156,6 @@ suite('StorageIdCheck', () => {
     a.receive(b);
     const next = rejoined('B', 9);
     assert.deepEqual([next.receive(a), a.receive(next), next.receive(a)], Array(3).fill('counts'));
-  });
-
-  test('generates a new storage id if the state is lost but the old id is still on disk', () => {
-    const a = new Server('A');
-    const b = new Server('B');
-    a.receive(b);
-    b.hasState = false;
-    b.restart();
-    b.hasState = true;
-    assert.equal(a.receive(b), 'drops');
   });
 
   test('accepts a new id each time a wiped server rejoins, and refuses its older ids', () => {
@@ -228,32 +208,6 @@ suite('StorageIdCheck', () => {
     );
   });
 
-  test('accepts the first storage id of an upgraded peer, but not of a wiped one', () => {
-    const a = new Server('A');
-    const c = new Server('C');
-    a.restartWith({ peers: { B: UNKNOWN_ID } });
-    a.restart();
-    const wiped = new Server('B', { servers: 'ABCDE' });
-    wiped.restartWith({ olderPeers: ['D'] }); // another server does not vouch for it
-    c.receive(wiped);
-    assert.equal(a.receive(c), 'counts');
-    const d = new Server('D');
-    d.receive(a);
-    assert.equal(d.record?.peers['B'], undefined, 'a record without an id is not passed on');
-    assert.deepEqual([a.receive(wiped), wiped.receive(a)], ['drops', 'stops']);
-    const upgraded = new Server('B', { isUpgraded: true });
-    assert.deepEqual([upgraded.receive(a), a.receive(upgraded)], ['counts', 'counts']);
-    assert.equal(a.receive(new Server('B', { isUpgraded: true })), 'drops');
-  });
-
-  test("accepts a server that voted while its peer's release had no storage ids", () => {
-    const b = new Server('B');
-    b.restartWith({ olderPeers: ['A'] });
-    const upgraded = new Server('A', { isUpgraded: true });
-    upgraded.restartWith({ peers: { B: UNKNOWN_ID } });
-    assert.deepEqual([upgraded.receive(b), b.receive(upgraded)], ['counts', 'counts']);
-  });
-
   test('never lets a wiped server vote with a server that knew its old storage id', () => {
     const step = fc.tuple(
       fc.nat(4),
@@ -294,7 +248,7 @@ suite('StorageIdCheck', () => {
 });
 
 suite('readClaim', () => {
-  const peers = { B: 'r7', C2: UNKNOWN_ID };
+  const peers = { B: 'r7', C2: '0000000c' };
   const claim = { uid: 'D2', id: '0a1b2c3d', peers, saves: { D2: 3 } };
 
   test('returns the claim of a datagram, or null if it has none', () => {
@@ -307,12 +261,13 @@ suite('readClaim', () => {
   test('names the invalid field of a claim', () => {
     const ten = Object.fromEntries([...'ABCDEFGHIJ'].map((uid) => [uid, 'r7']));
     for (const [field, value] of [
-      ['id', UNKNOWN_ID],
+      ['id', 'unknown'],
       ['id', '0a1b2c3d4'],
       ['uid', 'd'],
       ['peers', { B: 'xr7' }],
       ['peers', ten],
       ['saves', { B: -1 }],
+      ['moves', { B: 'one' }],
     ] as const) {
       const why = readClaim({ storageIds: { ...claim, [field]: value } });
       assert.match(String(why), new RegExp(`^invalid storageIds\\.${field}`));

@@ -1,21 +1,13 @@
 /** Real servers with empty directories and copies: they wait, say so, and lose no write. */
 
 import assert from 'node:assert/strict';
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  statSync,
-  unlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { chmodSync, mkdirSync, readdirSync, renameSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
-import { isDeepStrictEqual } from 'node:util';
 import { removeTree } from '../../../src/io/cli/remove-tree.ts';
+import { writeClusterFile } from '../../../src/programs/cluster/cluster-directory.ts';
+import { readRecord } from '../../../src/programs/rescue/mixed-clusters.ts';
 import { copyTree } from '../../support/copy.ts';
 import { assertFails, COUNTER, PATIENT, prepareNodes, statusOf } from '../../support/nodes.ts';
 import { NEEDS_SIGNALS } from '../../support/platform.ts';
@@ -45,18 +37,30 @@ function wipe(cluster: Cluster, uid: string): void {
   for (const name of filesOf(cluster, uid)) unlinkSync(join(cluster.stateDirectory, name));
 }
 
+/** Moves a server's files to the directory of `apart`. They keep their stamp. */
+function moveFiles(cluster: Cluster, uid: string): void {
+  mkdirSync(join(cluster.directory, uid));
+  for (const name of filesOf(cluster, uid)) {
+    renameSync(join(cluster.stateDirectory, name), join(cluster.directory, uid, name));
+  }
+}
+
 /** Copies the files of a server. The result puts them back. */
-function backUp(t: TestContext, cluster: Cluster, uid: string): () => void {
+function backUp(t: TestContext, cluster: Cluster, uid: string): (only?: RegExp) => void {
   const [backup, names] = [temporaryDirectory(t), filesOf(cluster, uid)];
   for (const name of names) copyTree(join(cluster.stateDirectory, name), join(backup, name));
-  return () => {
-    wipe(cluster, uid);
-    for (const name of names) copyTree(join(backup, name), join(cluster.stateDirectory, name));
+  return (only) => {
+    if (only === undefined) wipe(cluster, uid);
+    for (const name of names.filter((it) => only?.test(it) ?? true)) {
+      copyTree(join(backup, name), join(cluster.stateDirectory, name));
+    }
   };
 }
 
 const says = (server: Server, pattern: RegExp) => server.program.waitForOutput(pattern);
-const votes = (server: Server) => says(server, /the wait is over/);
+
+/** Returns the flags for a directory that only this server has, as on a machine of its own. */
+const apart = ({ directory }: Cluster, uid: string) => ['--state-dir', join(directory, uid)];
 
 async function assertStops(server: Server, pattern: RegExp): Promise<void> {
   const { code, stderr } = await server.program.end();
@@ -77,16 +81,19 @@ function registerOf(cluster: Cluster, flags: readonly string[]) {
 }
 
 suite('The founding', () => {
-  test('needs all servers, and the client, --status and /health say so', async (t) => {
+  test('needs all servers with directories of their own, and everything says so', async (t) => {
     const cluster = await prepareCluster(t, { flags: ['--store'] });
     const [a, b, c] = ['A', 'B', 'C'].map((uid) => cluster.server(uid)) as [Server, Server, Server];
+    const start = (server: Server, ...flags: string[]) =>
+      server.startAsTyped(...apart(cluster, server.uid), ...flags);
     const port = await freePort();
-    await Promise.all([a.startAsTyped('--http', `${port}`), b.startAsTyped()]);
-    await says(a, /A has no state yet, so it asks B and C to vouch/);
-    await says(a, /A still waits: start C\..*--new-cluster/s);
-    const write = await client(cluster, 'A', 'set k v', '--timeout', '3000');
-    assert.match(write.stderr, /I have no vote yet: I wait for C/);
-    const read = await client(cluster, 'A', '--read', 'size', '--timeout', '6000');
+    await Promise.all([start(a, '--http', `${port}`), start(b)]);
+    await says(a, /A has no state yet, so it asks C to vouch/);
+    const [write, read] = await Promise.all([
+      client(cluster, 'A', 'set k v', '--timeout', '3000'),
+      client(cluster, 'A', '--read', 'size', '--timeout', '6000'),
+    ]);
+    assert.match(write.stderr, /has no vote: it waits for C/);
     assert.match(
       read.stderr,
       /^still waiting for an answer, because . has no vote: it waits for C/m,
@@ -97,28 +104,54 @@ suite('The founding', () => {
     assert.match(status.stdout, /none yet: it waits for C/);
     const health = await fetch(`http://127.0.0.1:${port}/health`);
     assert.deepEqual([health.status, (await health.json()).waitsFor], [503, ['C']]);
+    await says(a, /A still waits: start C\..*restart it\sonce with --new-cluster/s);
 
-    await c.startAsTyped();
-    await Promise.all(cluster.servers.map(votes));
+    await start(c);
+    await Promise.all([a, b].map((server) => says(server, /the wait is over/)));
     await cluster.kill();
-    await Promise.all([a.start(), b.start()]);
+    await Promise.all([start(a), start(b)]);
     assertPrints(await client(cluster, 'A', 'set k v'), /answered by/);
   });
 
-  test('needs only A and B on loopback with the default directory', async (t) => {
-    const cluster = await prepareCluster(t);
-    const start = (uid: string) =>
-      startProgram(t, 'server.ts', [uid, '--cluster', cluster.clusterFile], {
-        cwd: cluster.directory,
+  for (const flags of [[], ['--master'], ['--leaderless']]) {
+    test(`a server with [${flags}] that is alone holds a value, and starts no round`, async (t) => {
+      const cluster = await prepareCluster(t, { flags });
+      const [a, b] = cluster.servers as [Server, Server];
+      await a.startAsTyped();
+      await cluster.propose('A', 'set k v');
+      await says(a, /A waits for B or C to start: a quorum is 2 of 3 servers/);
+      const { stderr } = await client(cluster, 'A', 'set k w', '--timeout', '2500');
+      assert.match(stderr, /only A answers, but a quorum is 2 of 3/);
+      const events = new Set(a.events.map(({ event }) => event));
+      assert.deepEqual([...events].sort(), ['receive', 'reply', 'start']);
+      await b.startAsTyped();
+      await says(a, flags.includes('--master') ? /MASTER|master/ : /set k v.* is CHOSEN/);
+    });
+  }
+
+  test('with --members, --new-cluster does not shorten the wait', async (t) => {
+    const cluster = await prepareCluster(t, { flags: ['--members', '--new-cluster'] });
+    const [a, b] = cluster.servers as [Server, Server];
+    await Promise.all([a, b].map((server) => server.startAsTyped(...apart(cluster, server.uid))));
+    await says(a, /asks C to vouch/);
+  });
+
+  test("nodes that are each given the next one's directory are refused", async (t) => {
+    const { start } = await prepareNodes(t);
+    const directories = [0, 1, 2].map(() => temporaryDirectory(t));
+    const open = (shift: number) =>
+      [...'ABC'].map((uid, index) => {
+        const stateDirectory = `${directories[(index + shift) % 3]}`;
+        return start(uid, COUNTER, { stateDirectory, newCluster: false });
       });
-    const [a, b] = [start('A'), start('B')];
-    assertPrints(await client(cluster, 'A', 'first'), /answered by/);
-    await start('C').waitForOutput(/the wait is over/);
-    for (const server of [a, b]) assert.match(server.stdout, /the wait is over/);
+    const nodes = await Promise.all(open(0));
+    await nodes[0]?.propose(1, PATIENT);
+    for (const node of nodes) await node.close();
+    await Promise.all(open(1).map((node) => assertFails(node, 'STATE_LOST', /remembers/)));
   });
 
   test('survives kill -9 at any line that a server prints', async (t) => {
-    for (const line of [/listens on/, / start /, /to vouch/, /the wait is over/]) {
+    for (const line of [/listens on/, / start /, /founds a new cluster/]) {
       const cluster = await prepareCluster(t);
       const programs = cluster.servers.map((it) => new Program('server.ts', it.commandLine()));
       await Promise.any(programs.map((program) => program.waitForOutput(line)));
@@ -155,6 +188,30 @@ for (const flags of MODES) {
       return { cluster, a, b, c, ...register };
     }
 
+    test('any two servers that share a directory decide, also in a copy of it', async (t) => {
+      const cluster = await prepareCluster(t, { flags });
+      const { write, read } = registerOf(cluster, flags);
+      const [a, b, c] = cluster.servers as [Server, Server, Server];
+      const found = (server: Server) =>
+        flags.includes('--members') ? server.start() : server.startAsTyped();
+      await Promise.all([found(a), found(b)]);
+      await write('A', 'first');
+      await b.kill();
+      await found(c);
+      await write('C', 'second');
+      for (const { program } of [a, b, c]) assert.doesNotMatch(program.stdout, /vouch/);
+
+      await cluster.kill();
+      const moved = join(cluster.directory, 'moved');
+      renameSync(cluster.stateDirectory, moved);
+      copyTree(moved, cluster.stateDirectory);
+      await Promise.all([a.start(), b.start()]);
+      await write('A', 'third');
+      await a.kill();
+      await c.start();
+      assertPrints(await read('C'), /third/);
+    });
+
     test('an old copy forms no quorum, and its witness refuses it', async (t) => {
       const { cluster, a, b, c, write, read } = await prepare(t);
       await Promise.all([b.kill(), c.kill()]);
@@ -163,56 +220,29 @@ for (const flags of MODES) {
       for (const value of ['newer', 'confirmed']) await write('A', value);
       await cluster.kill();
       restore();
+      moveFiles(cluster, 'A');
       await Promise.all([b.start(), c.start()]);
-      await says(b, /the files of B may be a copy, so it asks/);
+      await says(b, /the files of B may be a copy, so it asks A /);
       assert.equal((await read('B', '--timeout', '2000')).code, 1);
-      await a.start();
+      await a.start(...apart(cluster, 'A'));
       await assertStops(b, /its state is an old copy: A has seen a later one/);
       assertPrints(await read('C'), /confirmed/);
     });
 
-    test('a chmod and a move of all files stop nobody, and need no flag', async (t) => {
-      const { cluster, read } = await prepare(t);
-      await cluster.kill();
-      const moved = join(cluster.directory, 'moved');
-      renameSync(cluster.stateDirectory, moved);
-      copyTree(moved, cluster.stateDirectory);
-      removeTree(moved);
-      await cluster.start();
-      await Promise.all(cluster.servers.map(votes));
-      await cluster.server('B').kill();
-      for (const name of filesOf(cluster, 'B'))
-        chmodSync(join(cluster.stateDirectory, name), 0o600);
-      await cluster.server('B').start();
-      await votes(cluster.server('B'));
-      assertPrints(await read('B'), /old/);
-    });
-
-    if (flags.includes('--members')) return;
-    test('two emptied servers do not outvote the survivor', async (t) => {
-      const { cluster, a, b, c, read } = await prepare(t);
-      await cluster.kill();
-      for (const uid of ['A', 'B']) wipe(cluster, uid);
-      await Promise.all([a.start(), b.start()]);
-      assert.equal((await read('A', '--timeout', '2000')).code, 1);
-      await c.start();
-      for (const server of [a, b]) await assertStops(server, /C remembers an earlier state of it/);
-      assert.ok(!c.program.hasEnded);
-    });
-
-    if (flags.includes('--leaderless')) return;
+    if (flags.includes('--members') || flags.includes('--leaderless')) return;
     test('one command line with --rejoin founds, restarts, and survives each loss', async (t) => {
       const cluster = await prepareCluster(t, { flags: [...flags, '--rejoin'] });
       const { write, read } = registerOf(cluster, flags);
       const [a, b] = cluster.servers as [Server, Server];
       await cluster.start();
       await write('A', 'first');
-      let restore = () => {};
+      let restore = (_only?: RegExp) => {};
       const losses = {
         nothing: () => {
           restore = backUp(t, cluster, 'B');
         },
         'its latest state': () => restore(),
+        'its last saves': () => restore(/json|journal/),
         'its directory': () => wipe(cluster, 'B'),
         'its state file': () => {
           const isState = (name: string) => /json|journal/.test(name);
@@ -238,40 +268,80 @@ for (const flags of MODES) {
   });
 }
 
-test('a backup is a copy even if only changed files are put back, as by rsync', async (t) => {
+test('two emptied servers do not outvote the survivor', async (t) => {
   const cluster = await startCluster(t);
-  const b = cluster.server('B');
-  const pathOf = (name: string) => join(cluster.stateDirectory, name);
-  const describe = (name: string) =>
-    [readFileSync(pathOf(name)), statSync(pathOf(name)).mtimeMs] as const;
-  assertPrints(await client(cluster, 'B', 'old'), /answered by/);
-  await b.kill();
-  const backup = filesOf(cluster, 'B').map((name) => [name, describe(name)] as const);
-  const oldStamp = cluster.stampOf('B');
-  await b.start();
-  assertPrints(await client(cluster, 'B', 'new'), /answered by/);
-  await b.waitFor('a new stamp', () => ![null, oldStamp].includes(cluster.stampOf('B')));
+  const [a, b, c] = cluster.servers as [Server, Server, Server];
+  assertPrints(await client(cluster, 'C', 'old'), /answered by/);
   await cluster.kill();
-  for (const [name, old] of backup.filter(([name]) => existsSync(pathOf(name)))) {
-    if (!isDeepStrictEqual(describe(name), old)) writeFileSync(pathOf(name), old[0]);
-  }
-  await b.start();
-  await says(b, /may be a copy/);
+  await Promise.all([a, b].map((server) => server.start(...apart(cluster, server.uid))));
+  await says(a, /asks C to vouch/);
+  await c.start();
+  await assertStops(a, /C remembers an earlier state of it/);
+  assert.ok(!c.program.hasEnded);
 });
 
-test('after a chmod under running servers, two of three can restart', async (t) => {
+test('after chmod and mv, a server votes with a quorum that is elsewhere', async (t) => {
   const cluster = await startCluster(t);
-  const hasOwnStamp = (uid: string) => {
-    const { ctimeNs } = statSync(join(cluster.stateDirectory, `${uid}.stamp`), { bigint: true });
-    return cluster.stampOf(uid) === `${ctimeNs}`;
-  };
   assertPrints(await client(cluster, 'A', 'first'), /answered by/);
-  for (const uid of cluster.uids) chmodSync(join(cluster.stateDirectory, `${uid}.stamp`), 0o600);
-  await cluster.waitFor('new stamps', () => cluster.uids.every(hasOwnStamp));
   await cluster.kill();
-  await Promise.all(['A', 'B'].map((uid) => cluster.server(uid).start()));
-  assertPrints(await client(cluster, 'A', '--read'), /first/);
+  for (const name of filesOf(cluster, 'B')) chmodSync(join(cluster.stateDirectory, name), 0o660);
+  moveFiles(cluster, 'B');
+  await Promise.all([
+    cluster.server('A').start(),
+    cluster.server('B').start(...apart(cluster, 'B')),
+  ]);
+  assertPrints(await client(cluster, 'B', '--read'), /first/);
 });
+
+test('the directory that a move has left behind is refused by a peer that was down', async (t) => {
+  const cluster = await startCluster(t);
+  const [a, b, c] = cluster.servers as [Server, Server, Server];
+  assertPrints(await client(cluster, 'B', 'old'), /answered by/);
+  await b.kill();
+  const newDisk = join(cluster.directory, 'B');
+  mkdirSync(newDisk);
+  for (const name of filesOf(cluster, 'B'))
+    copyTree(join(cluster.stateDirectory, name), join(newDisk, name));
+  await b.start(...apart(cluster, 'B'));
+  await cluster.waitFor('the move', () => readRecord(newDisk, 'B')?.isOriginal);
+  await Promise.all([a.kill(), b.kill(), c.kill()]);
+  await c.start();
+  await b.start().catch(() => {}); // it may stop at once
+  await assertStops(b, /C knows that it has run from a later copy|C has seen a later one/);
+});
+
+test('after rm state/*.json, the advice has the command that starts over', async (t) => {
+  const cluster = await startCluster(t);
+  assertPrints(await client(cluster, 'A', 'first'), /answered by/);
+  await cluster.kill();
+  unlinkSync(cluster.server('A').stateFile);
+  const { stderr } = await run('server.ts', ...cluster.server('A').commandLine());
+  assert.match(stderr, /it is missing.*\n {4}rm -r "?.*state"?\n$/s);
+});
+
+for (const [file, hasKey] of [
+  ['old', false],
+  ['old', true],
+  ['new', false],
+] as const) {
+  const title = `a founder that missed the first change returns with the ${file} cluster file`;
+  test(`${title}${hasKey ? ', and a key' : ''}`, async (t) => {
+    const keyFile = join(temporaryDirectory(t), 'key');
+    writeFileSync(keyFile, randomUUID(), { mode: 0o600 });
+    const key = hasKey ? ['--key-file', keyFile] : [];
+    const cluster = await startCluster(t, { flags: ['--members', ...key] });
+    const [a, b, c] = cluster.servers as [Server, Server, Server];
+    if (file === 'old') assertPrints(await client(cluster, 'C', 'old', ...key), /answered by/);
+    await c.kill();
+    const { port } = await joinServer(t, cluster, 'D', ...key);
+    assertPrints(await client(cluster, 'A', '--replace', 'B=D', ...key), /^done/);
+    await Promise.all([a.kill(), b.kill()]);
+    const newFile = join(cluster.directory, 'new.json');
+    writeClusterFile(newFile, new Map(Object.entries({ A: a.port, C: c.port, D: port })));
+    await c.start(...(file === 'new' ? ['--cluster', newFile] : []));
+    assertPrints(await client(cluster, 'D', 'new', '--cluster', newFile, ...key), /answered by/);
+  });
+}
 
 test('a copy that has missed a change of members asks the new voters', NEEDS_SIGNALS, async (t) => {
   const cluster = await startCluster(t, { flags: ['--members'] });
@@ -281,19 +351,24 @@ test('a copy that has missed a change of members asks the new voters', NEEDS_SIG
   assertPrints(await client(cluster, 'A', '--replace', 'B=D'), /^done/);
   await b.kill();
   backUp(t, cluster, 'C')();
+  moveFiles(cluster, 'C');
   d.signal('SIGSTOP');
-  await c.start();
-  await says(c, /C still waits: start D\./);
+  await c.start(...apart(cluster, 'C'));
+  await says(c, /so it asks D to vouch/);
   d.signal('SIGCONT');
-  await votes(c);
+  await says(c, /the wait is over/);
 });
 
 test('--moved lets a copy vote with a quorum, and the only member needs it', async (t) => {
   const cluster = await startCluster(t);
   await cluster.kill();
   backUp(t, cluster, 'B')();
-  await Promise.all([cluster.server('A').start(), cluster.server('B').start('--moved')]);
+  moveFiles(cluster, 'B');
+  const startB = () => cluster.server('B').start('--moved', ...apart(cluster, 'B'));
+  await Promise.all([cluster.server('A').start(), startB()]);
   assertPrints(await client(cluster, 'B', 'first'), /answered by/);
+  await cluster.server('B').kill();
+  await assert.rejects(startB(), /--moved is only for the first start from a copy/);
 
   const lone = await startCluster(t, { uids: ['A'], flags: ['--members'] });
   assertPrints(await client(lone, 'A', 'first'), /answered by/);

@@ -3,37 +3,42 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { quorumOf, type Uid } from '../../../src/composable-paxos.ts';
+import { readOutline } from '../../../src/layers/lost-disk/storage-id-claims.ts';
 import { WrongStorageError } from '../../../src/layers/lost-disk/storage-ids.ts';
 import { type StorageMessage, Vouching } from '../../../src/layers/lost-disk/vouching.ts';
 import { run } from '../../../src/simulator/run.ts';
 import { generateScheduleFor } from '../../../src/simulator/schedules/generate-schedule.ts';
-import { IdFiles } from '../../../src/simulator/world/id-files.ts';
-import { type ServerState, stateAfterDiskLoss } from '../../../src/state.ts';
+import * as files from '../../../src/simulator/world/server-files.ts';
+import { MissingStateError, type ServerState, stateAfterDiskLoss } from '../../../src/state.ts';
 import { quickSample } from '../../support/extent.ts';
 
 const UIDS = ['A', 'B', 'C'];
 
-interface Directory {
-  state: ServerState | null;
-  ids: IdFiles;
-}
+type Directory = { -readonly [File in keyof files.ServerFiles]: files.ServerFiles[File] };
 
-const empty = (): Directory => ({ state: null, ids: new IdFiles() });
-const copyOf = ({ state, ids }: Directory): Directory => ({ state, ids: ids.copied() });
+const empty = (): Directory => ({ ...files.NO_FILES });
+const copyOf = ({ state, record }: Directory): Directory => ({
+  state,
+  record: files.copyOf(record),
+});
 
-/** Three servers without replicas. Datagrams arrive when the test says `deliver`. */
+/** Three servers without replicas. Datagrams arrive, and time passes, when the test says so. */
 class Trio {
   readonly directories = new Map(UIDS.map((uid) => [uid, empty()]));
   readonly inFlight: { from: Uid; to: Uid; message: StorageMessage }[] = [];
   /** The voters in the state of each server that knows of a change. */
   readonly voters = new Map<Uid, { uids: Uid[]; instanceNumber: number }>();
   isQuorumEnough = false;
+  /** The servers whose files lie side by side. */
+  sharing = '';
   readonly #running = new Map<Uid, Vouching>();
   readonly #problems = new Map<Uid, string>();
+  readonly #timers = new Set<{ uid: Uid; atMs: number; action: () => void }>();
+  #nowMs = 0;
   #draws = 0;
 
-  static founded(): Trio {
-    const trio = new Trio();
+  static founded(sharing = ''): Trio {
+    const trio = Object.assign(new Trio(), { sharing });
     for (const uid of UIDS) trio.start(uid);
     trio.deliver();
     for (const uid of UIDS) trio.vote(uid);
@@ -45,28 +50,35 @@ class Trio {
   }
 
   start(uid: Uid, directory = this.directory(uid)): this {
+    this.kill(uid);
     this.directories.set(uid, directory);
     this.#problems.delete(uid);
     const voters = this.voters.get(uid) ?? { uids: UIDS, instanceNumber: 1 };
     const voter = { uid, ...voters, quorum: quorumOf(3), isAllowedToVote: true, votesFrom: 1 };
-    const files = directory.ids.open(
-      () => directory.state !== null,
-      (write) => write(),
-    );
-    const vouching = new Vouching(voter, files, {
-      clock: { after: () => ({ cancel() {} }) },
-      random: () => ++this.#draws / 2 ** 32,
-      isJoining: false,
-      send: (to, message) => void this.inFlight.push({ from: uid, to, message }),
-      isQuorumEnough: () => this.isQuorumEnough,
-      onVouched() {},
-      onRefused(error) {
-        throw error;
-      },
-    });
-    this.#running.set(uid, vouching);
-    this.#run(uid, () => {
-      vouching.load(this.#storage(uid));
+    const isBeside = (peer: Uid) => [uid, peer].every((it) => this.sharing.includes(it));
+    const filesOf = (peer: Uid) => (isBeside(peer) ? this.directory(peer) : files.NO_FILES);
+    const after = (delayMs: number, action: () => void) => {
+      const timer = { uid, atMs: this.#nowMs + delayMs, action };
+      this.#timers.add(timer);
+      return { cancel: () => void this.#timers.delete(timer) };
+    };
+    const found = { record: directory.record, state: readOutline(directory.state) };
+    this.#catchRefusal(uid, () => {
+      const vouching = new Vouching(voter, found, {
+        clock: { now: () => this.#nowMs, after },
+        peerFiles: files.viewDirectory(filesOf, UIDS),
+        random: () => ++this.#draws / 2 ** 32,
+        isJoining: false,
+        saveRecord: (record) => void Object.assign(directory, { record }),
+        send: (to, message) => void this.inFlight.push({ from: uid, to, message }),
+        reachable: () => [...this.voters.keys()],
+        isQuorumEnough: () => this.isQuorumEnough,
+        onVouched() {},
+        onRefused(error) {
+          throw error;
+        },
+      });
+      this.#running.set(uid, vouching);
       vouching.start();
     });
     return this;
@@ -74,7 +86,13 @@ class Trio {
 
   kill(...uids: Uid[]): this {
     for (const uid of uids) this.#running.delete(uid);
+    for (const timer of this.#timers) if (uids.includes(timer.uid)) this.#timers.delete(timer);
     return this;
+  }
+
+  stop(uid: Uid): this {
+    this.#running.get(uid)?.stop();
+    return this.kill(uid);
   }
 
   /** Delivers up to `count` datagrams, with those that they cause. */
@@ -84,6 +102,19 @@ class Trio {
       this.#run(to, (vouching) => vouching.receive(from, message));
     }
     return this;
+  }
+
+  /** Lets time pass in steps of 10 ms, and delivers all datagrams. */
+  wait(durationMs = 1_000): this {
+    for (const endMs = this.#nowMs + durationMs; this.#nowMs < endMs; ) {
+      this.deliver();
+      this.#nowMs += 10;
+      for (const timer of this.#timers) {
+        if (timer.atMs <= this.#nowMs && this.#timers.delete(timer))
+          this.#run(timer.uid, timer.action);
+      }
+    }
+    return this.deliver();
   }
 
   /** Saves a vote, and tells the running peers, which then save too. */
@@ -97,8 +128,10 @@ class Trio {
     return this;
   }
 
-  save(uid: Uid): void {
-    this.#running.get(uid)?.save(this.#storage(uid), stateAfterDiskLossOfVoter(uid));
+  save(uid: Uid): this {
+    const save = (state: ServerState) => void Object.assign(this.directory(uid), { state });
+    this.#running.get(uid)?.save({ save }, { ...stateAfterDiskLoss(uid, UIDS), votesFrom: 1 });
+    return this;
   }
 
   /** Returns what each server does, like `A votes, B waits for C, C is down`. */
@@ -111,28 +144,20 @@ class Trio {
     }).join(', ');
   }
 
-  #storage(uid: Uid) {
-    const directory = this.directory(uid);
-    const save = (state: ServerState) => {
-      directory.state = state;
-    };
-    return { load: () => directory.state, save };
-  }
-
   #run(uid: Uid, action: (vouching: Vouching) => unknown): void {
     const vouching = this.#running.get(uid);
+    if (vouching !== undefined) this.#catchRefusal(uid, () => action(vouching));
+  }
+
+  #catchRefusal(uid: Uid, action: () => unknown): void {
     try {
-      if (vouching !== undefined) action(vouching);
+      action();
     } catch (error) {
-      if (!(error instanceof WrongStorageError)) throw error;
-      this.#problems.set(uid, error.problem);
+      if (!(error instanceof WrongStorageError || error instanceof MissingStateError)) throw error;
+      this.#problems.set(uid, error instanceof WrongStorageError ? error.problem : 'missing');
       this.kill(uid);
     }
   }
-}
-
-function stateAfterDiskLossOfVoter(uid: Uid): ServerState {
-  return { ...stateAfterDiskLoss(uid, UIDS), votesFrom: 1 };
 }
 
 const ALL_VOTE = 'A votes, B votes, C votes';
@@ -226,9 +251,10 @@ suite('A copy', () => {
   });
 
   test('an old state with its original stamp stops at its witness, and stays stopped', () => {
-    const { trio, backup } = afterBackup();
-    const latest = trio.directory('B').state;
-    trio.directory('B').state = backup.state;
+    const trio = Trio.founded().kill('C');
+    const snapshot = { ...trio.directory('B') };
+    const latest = trio.vote('B').kill('A', 'B').directory('B').state;
+    trio.directories.set('B', snapshot);
     assert.equal(
       trio.start('B').start('A').vote('A').summary,
       'A votes, B stops: old copy, C is down',
@@ -263,10 +289,137 @@ suite('A copy', () => {
     }
   });
 
-  test('a state that has lost its stamp may be one', () => {
+  test('it asks a later member, and so does not wait for servers that were removed', () => {
     const trio = Trio.founded().kill('A');
-    trio.directory('B').ids.stamp = null;
-    assert.equal(trio.start('B').deliver().summary, 'A is down, B waits for A, C votes');
+    trio.voters.set('B', { uids: ['A', 'B'], instanceNumber: 1 });
+    trio.voters.set('C', { uids: ['B', 'C'], instanceNumber: 9 });
+    trio
+      .start('C')
+      .start('B', copyOf(trio.directory('B')))
+      .deliver();
+    assert.equal(trio.summary, 'A is down, B votes, C votes');
+  });
+
+  test('a state without its record, or with that of another state, may be one', () => {
+    for (const record of [null, Trio.founded().start('A', empty()).directory('A').record]) {
+      const trio = Trio.founded().kill('A');
+      const { id, peers } = trio.directory('B').record ?? assert.fail();
+      trio.directory('B').record = record;
+      assert.equal(trio.start('B').deliver().summary, 'A is down, B waits for A, C votes');
+      assert.equal(trio.start('A').wait().summary, ALL_VOTE);
+      assert.deepEqual(
+        [trio.directory('B').record?.id, trio.directory('B').record?.peers],
+        [id, peers],
+      );
+    }
+  });
+});
+
+suite('A move', () => {
+  test('locks out the original at every peer, although the copy has sent no message', () => {
+    const trio = Trio.founded();
+    const original = trio.directory('B');
+    trio.start('B', copyOf(original)).deliver().kill('A', 'B', 'C').start('C').start('B', original);
+    for (const _ of Array(9)) trio.save('B');
+    assert.equal(trio.vote('C').summary, 'A is down, B stops: left behind, C votes');
+  });
+
+  test('survives a crash of the copy after any datagram', () => {
+    for (let count = 0, isOver = false; !isOver; count += 1) {
+      const trio = Trio.founded();
+      trio.start('B', copyOf(trio.directory('B'))).deliver(count);
+      isOver = trio.inFlight.length === 0;
+      assert.equal(trio.start('B').wait().vote('B').summary, ALL_VOTE, `after ${count} datagrams`);
+    }
+  });
+
+  test('that a witness refuses leaves nothing at the peer that has vouched', () => {
+    const trio = Trio.founded().kill('C');
+    const [latest, backup] = [trio.directory('B'), copyOf(trio.directory('B'))];
+    trio.vote('B').kill('A').start('C').start('B', backup).wait().start('A').wait(3_000);
+    assert.equal(trio.summary, 'A votes, B stops: old copy, C votes');
+    assert.equal(trio.start('B', latest).vote('C').vote('B').summary, ALL_VOTE);
+  });
+});
+
+suite('A state that goes back alone is refused with all peers down', () => {
+  const ENDINGS: Record<string, (trio: Trio) => void> = {
+    'a stop': (trio) => trio.save('B').stop('B'),
+    'a crash soon after a save that ends a pause': (trio) => trio.wait().save('B').wait(50),
+    'a crash while saves go on': (trio) => {
+      for (const _ of Array(60)) trio.save('B').wait(100);
+    },
+  };
+  for (const [ending, goOn] of Object.entries(ENDINGS)) {
+    test(`after ${ending}`, () => {
+      const trio = Trio.founded().kill('A', 'C').wait(50);
+      const { state } = trio.directory('B');
+      goOn(trio);
+      trio.directory('B').state = state;
+      assert.equal(trio.start('B').summary, 'A is down, B stops: old copy, C is down');
+    });
+  }
+
+  test('and so is one that is missing, right after its first save', () => {
+    const trio = new Trio().start('A').start('B').start('C').deliver().save('B');
+    trio.directory('B').state = null;
+    assert.equal(trio.kill('A', 'C').start('B').summary, 'A is down, B stops: missing, C is down');
+  });
+});
+
+suite('In a shared directory', () => {
+  /** Returns all sequences of this many steps, in each of which one server starts or is killed. */
+  const sequences = (length: number): string[] =>
+    length === 0 ? [''] : sequences(length - 1).flatMap((start) => UIDS.map((uid) => start + uid));
+
+  for (const isCopy of [false, true]) {
+    test(`any quorum votes, in any order of starts and kills${isCopy ? ', after cp' : ''}`, () => {
+      for (const sequence of sequences(5)) {
+        const trio = isCopy ? Trio.founded().kill(...UIDS) : new Trio();
+        for (const uid of UIDS) trio.directories.set(uid, copyOf(trio.directory(uid)));
+        trio.sharing = 'ABC';
+        for (const uid of sequence) {
+          if (trio.summary.includes(`${uid} is down`)) trio.start(uid).wait(300);
+          else trio.kill(uid);
+          const running = UIDS.filter((it) => !trio.summary.includes(`${it} is down`));
+          if (running.length < 2) continue;
+          for (const voter of running) trio.vote(voter);
+          assert.doesNotMatch(trio.summary, /waits|stops/, sequence);
+        }
+      }
+    });
+  }
+
+  test('the files of a witness that is down refuse an empty server and an old copy', () => {
+    const trio = Trio.founded('ABC').kill('C');
+    const backup = copyOf(trio.directory('B'));
+    trio.vote('B').kill('A').start('C');
+    assert.equal(trio.start('B', empty()).summary, 'A is down, B stops: empty, C votes');
+    assert.equal(trio.start('B', backup).wait().summary, 'A is down, B stops: old copy, C votes');
+  });
+
+  test('a copy waits for a peer that keeps its files elsewhere, or has lost its state', () => {
+    for (const sharing of ['AB', 'ABC']) {
+      const trio = Trio.founded(sharing).kill('C');
+      if (sharing === 'ABC') trio.directory('C').state = null;
+      trio.start('B', copyOf(trio.directory('B'))).wait();
+      assert.equal(trio.summary, 'A votes, B waits for C, C is down');
+    }
+  });
+
+  test('the files that a peer has left behind in a move do not answer for it', () => {
+    const trio = Trio.founded('ABC');
+    const [original, backup] = [trio.directory('C'), copyOf(trio.directory('B'))];
+    trio.start('C', copyOf(original)).wait().kill('C').directories.set('C', original);
+    assert.equal(trio.start('B', backup).wait().summary, 'A votes, B waits for C, C is down');
+  });
+
+  test('a server that was down learns of a move from the files', () => {
+    const trio = Trio.founded('ABC').kill('C');
+    const original = trio.directory('B');
+    trio.start('B', copyOf(original)).wait().kill('A', 'B').start('C');
+    trio.sharing = 'AC';
+    assert.match(trio.start('B', original).vote('C').summary, /B stops: left behind/);
   });
 });
 

@@ -1,6 +1,6 @@
 /** The file of a log server: what it gives back, and what it refuses. */
 import assert from 'node:assert/strict';
-import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { LogAcceptor } from '../../../src/learn/textbook/textbook-log.ts';
@@ -30,6 +30,18 @@ test('a file of version 1 gives the latest promise, and the latest entry of each
     Object.values(entries).map(({ proposalValue }) => proposalValue.split(' ').at(-1)),
     'plum pear fig no-op kiwi no-op date yuzu lime sloe'.split(' '),
   );
+});
+
+test('a file that was used and is missing is refused, and that of a new server is not', (t) => {
+  const directory = temporaryDirectory(t);
+  const open = (uid: string) => new LogFile(directory, uid, UIDS).close();
+  const path = join(directory, 'B.textbook.ndjson');
+  open('B');
+  renameSync(path, `${path}.aside`);
+  assert.throws(() => open('B'), /B\.textbook\.ndjson is missing/);
+  open('A');
+  renameSync(`${path}.aside`, path);
+  open('B');
 });
 
 test('a torn last line is dropped, and the next save follows the whole lines', (t) => {

@@ -18,13 +18,14 @@ import {
 } from '../../../src/layers/lost-disk/storage-ids.ts';
 import { explainFailure, explainStorageIds } from '../../../src/library/node-errors.ts';
 import { explainMissingAddress } from '../../../src/programs/server/member-errors.ts';
+import { adviceToStartOver } from '../../../src/programs/server/recovery-advice.ts';
 import {
   adviceAfterStop,
   explainUnusableState,
   explainUnusableStorageIds,
 } from '../../../src/programs/server/startup-errors.ts';
 import { PlainReplica } from '../../../src/simulator/world/replicas.ts';
-import { stateAfterDiskLoss } from '../../../src/state.ts';
+import { MissingStateError, stateAfterDiskLoss } from '../../../src/state.ts';
 import { selectReplicaClass } from '../../../src/store/replicas.ts';
 import { offlineEnvironment } from '../../../src/store/rescue.ts';
 import { NEEDS_SPECIAL_FILES, NEEDS_SYMLINKS } from '../../support/platform.ts';
@@ -40,7 +41,12 @@ function start(directory: string, flags: readonly string[], uids: readonly Uid[]
   return failureOf(directory, flags, uids)?.message ?? '';
 }
 
-function failureOf(directory: string, flags: readonly string[], uids: readonly Uid[] = UIDS) {
+function failureOf(
+  directory: string,
+  flags: readonly string[],
+  uids: readonly Uid[] = UIDS,
+  isLost = false,
+) {
   const clusterFile = join(directory, 'cluster.json');
   const addresses = uids.map((uid, index) => [uid, `127.0.0.1:${index + 1}`]);
   writeFileSync(clusterFile, JSON.stringify(Object.fromEntries(addresses)));
@@ -50,6 +56,7 @@ function failureOf(directory: string, flags: readonly string[], uids: readonly U
   const Replica = leaderlessReplicaFor(options) ?? selectReplicaClass(options) ?? PlainReplica;
   const replica = new Replica('A', uids, { ...offlineEnvironment(null), storage: file });
   try {
+    if (isLost) throw new MissingStateError();
     replica.start();
     return null;
   } catch (error) {
@@ -225,12 +232,17 @@ suite('The error of a server that cannot start from its saved state', () => {
     ];
     for (const [index, [expected, flags, uids]] of cases.entries()) {
       const directory = temporaryDirectory(t);
-      writeFileSync(join(directory, 'A.mark'), '');
-      const advice = adviceOf(failureOf(directory, flags, uids)).join('\n');
+      const advice = adviceOf(failureOf(directory, flags, uids, /* isLost */ true)).join('\n');
       assert.match(advice, /^To keep the data, move the file back.*\nTo start over/s);
       assert.match(advice, expected);
       assert.equal(advice.includes('--rejoin'), index === 0);
     }
+  });
+
+  test('advises no new directory to a member whose state is intact', (t) => {
+    const directory = temporaryDirectory(t);
+    save(directory, { membership });
+    assert.doesNotMatch(adviceOf(failureOf(directory, [])).join(), /--state-dir/);
   });
 
   test('advises setting a corrupt journal aside and rejoining', (t) => {
@@ -282,9 +294,19 @@ test('after its files were taken, a server asks for the latest ones, and never f
   assert.doesNotMatch(advice, /To start over/);
 });
 
+test('the advice to start over removes a directory only if it has nothing but states', (t) => {
+  const directory = temporaryDirectory(t);
+  const options = readServerOptions(['A', '--state-dir', directory]);
+  const advise = (name: string) => {
+    writeFileSync(join(directory, name), '');
+    return /rm -r /.test(adviceToStartOver(options).join());
+  };
+  assert.deepEqual(['A.ids', 'B.ids', 'thesis.txt'].map(advise), [false, true, false]);
+});
+
 suite('A server that a peer refuses warns of a split brain', () => {
   const refusal = (problem: StorageProblem, mayHaveVoted: boolean) =>
-    Object.assign(new WrongStorageError(problem, 'B', '0123abcd'), { mayHaveVoted });
+    new WrongStorageError(problem, 'B', mayHaveVoted);
   const REMEDIES = [
     ['--journal', '--rejoin'],
     ['--members', 'under a new name'],
@@ -293,7 +315,7 @@ suite('A server that a peer refuses warns of a split brain', () => {
   for (const [flag, remedy] of REMEDIES) {
     test(`before "${remedy}", if it has voted`, (t) => {
       const options = readServerOptions(['A', flag, '--state-dir', temporaryDirectory(t)]);
-      for (const problem of ['old copy', 'other state', 'missing id'] as const) {
+      for (const problem of ['old copy', 'other state', 'left behind'] as const) {
         const advise = (mayHaveVoted: boolean) =>
           adviceAfterStop(refusal(problem, mayHaveVoted), options).join('\n');
         assert.doesNotMatch(advise(false), /split brain/);

@@ -1,6 +1,6 @@
 /** The small server with real sockets, and what its chapter says about it. */
 import assert from 'node:assert/strict';
-import { readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, unlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
@@ -49,6 +49,17 @@ suite('The small server', { concurrency: 3 }, () => {
     for (const { number } of STAGES.filter(({ generate }) => !generate)) {
       assert.equal((await runStageNumber(number, command)).mistake?.message, undefined);
     }
+  });
+
+  test('refuses to start if its file is gone from a directory that it has used', async (t) => {
+    const cluster = await prepareCluster(t);
+    const first = await startC(t, cluster);
+    first.signal('SIGKILL');
+    await first.end();
+    unlinkSync(join(cluster.stateDirectory, 'C.small.json'));
+    const { code, stderr } = await run(SERVER, ...argumentsOf(cluster));
+    assert.equal(code, 1);
+    assert.match(stderr, /C\.small\.json is missing/);
   });
 
   test('forms a quorum with a real server, and finds its votes after a kill', async (t) => {

@@ -13,9 +13,10 @@ import { UNTOUCHED } from '../../../src/composable-paxos.ts';
 import { Failure } from '../../../src/io/cli/failure.ts';
 import { JournalFile } from '../../../src/io/disk/journal-file.ts';
 import { JsonStateFile } from '../../../src/io/disk/json-state-file.ts';
+import { OwnFile } from '../../../src/io/disk/own-files.ts';
 import { StateDirectory, type StateFile } from '../../../src/io/disk/state-directory.ts';
 import { Random } from '../../../src/simulator/world/random.ts';
-import { type ServerState, STATE_IS_MISSING } from '../../../src/state.ts';
+import type { ServerState } from '../../../src/state.ts';
 import { Journal } from '../../../src/store/journal/journal.ts';
 import { CachedDisk, type DiskFault, KilledError } from '../../support/cached-disk.ts';
 import { longTest, quickOrLong } from '../../support/extent.ts';
@@ -106,7 +107,8 @@ class CrashScenario {
 
   /** Puts a journal on the disk, durably, as if an earlier server had saved it. */
   install(journal: Uint8Array): void {
-    new StateDirectory('/disk', 'A', this.disk.system, 'linux').replace(PATH, journal);
+    const directory = new StateDirectory('/disk', this.disk.system, 'linux');
+    directory.replaceOwn(new OwnFile(PATH, this.disk.system), journal);
     this.#revealed = this.#attempted = new Journal().load(journal).state as ServerState;
   }
 
@@ -282,8 +284,7 @@ test('a JSON state file is never loaded again once a journal has replaced it', (
     const [journal, json] = [JournalFile, JsonStateFile].map((FileClass) => {
       return new FileClass('/disk', 'A', disk.system, 'linux');
     });
-    assert.throws(() => journal?.load(), { message: STATE_IS_MISSING }, `seed ${seed}`);
-    assert.throws(() => json?.load(), { message: STATE_IS_MISSING }, `seed ${seed}`);
+    assert.deepEqual([journal?.load(), json?.load()], [null, null], `seed ${seed}`);
   }
   assert.ok(journals > 50, `${journals}`);
 });

@@ -7,7 +7,6 @@ import { suite, test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import { EMPTY_CHAIN } from '../../../src/chain.ts';
 import { UNTOUCHED } from '../../../src/composable-paxos.ts';
-import { readOutline } from '../../../src/io/disk/journal-outline.ts';
 import type { ServerState } from '../../../src/state.ts';
 import {
   JOURNAL_LIMIT_BYTES,
@@ -607,7 +606,5 @@ for (const [kind, isBatch] of [
     const bytes = Buffer.concat([concatWrites(writes), filler(10)]);
     for (const value of values) assert.equal(`${bytes}`.split(value).length - 1, 1);
     assert.deepEqual(new Journal().load(bytes).state, state);
-    const { blocks, links } = list.savedForm; // an outline skips the blocks that are added later
-    assert.deepEqual(readOutline(bytes), { ...state, kept: { links, blocks: blocks.slice(0, 1) } });
   });
 }

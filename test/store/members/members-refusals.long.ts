@@ -46,16 +46,15 @@ test('a server that lost its disk can join again only if never a voter', async (
   const cluster = await startCluster(t, { flags: ['--members'] });
   const first = await joinServer(t, cluster, 'D');
   const joinWithEmptyDisk = async () => {
-    for (const extension of ['json', 'mark']) {
+    for (const extension of ['json', 'ids']) {
       removeTree(join(cluster.stateDirectory, `D.${extension}`));
     }
     return startJoiningServer(t, cluster, 'D', '--listen', `127.0.0.1:${first.port}`);
   };
   first.program.signal('SIGKILL');
   await first.program.exited;
-  const oldStamp = cluster.stampOf('D');
   const second = await joinWithEmptyDisk();
-  await cluster.waitFor('D to join again', () => ![null, oldStamp].includes(cluster.stampOf('D')));
+  await cluster.waitFor('D to join again', () => cluster.isStamped('D'));
   assertPrints(
     await client(cluster, 'B', '--add', 'D'),
     /^done as of instance [0-9]+, and a quorum/,
