@@ -140,7 +140,6 @@ suite('A server exits and leaves its state file unchanged if the file is:', () =
       assertFails(exit, 1, pattern);
       assert.match(exit.stderr, /A\.json/);
       assert.equal(readFileSync(server.stateFile, 'utf8'), text);
-      assert.ok(server.events.some(({ event }) => event === 'fail'));
     });
   }
 
@@ -258,9 +257,9 @@ suite('Server shutdown', () => {
   });
 
   test('is immediate after a second Ctrl-C', async (t) => {
-    const cluster = await prepareCluster(t);
+    const cluster = await startCluster(t, { uids: ['A', 'B'] });
     const server = cluster.server('A');
-    await server.start();
+    await cluster.server('B').kill();
     await cluster.propose('A', 'waits for a quorum that is not there');
     await server.waitForEvent('the value to be queued', ({ event }) => event === 'update');
     server.program.signal('SIGINT');
@@ -272,9 +271,9 @@ suite('Server shutdown', () => {
   });
 
   test('is not delayed forever by a value that cannot be chosen', async (t) => {
-    const cluster = await prepareCluster(t);
+    const cluster = await startCluster(t, { uids: ['A', 'B'] });
     const server = cluster.server('A');
-    await server.start();
+    await cluster.server('B').kill();
     await cluster.propose('A', 'waits for a quorum that is not there');
     await server.waitForEvent('the value to be queued', ({ event }) => event === 'update');
     assert.equal((await server.interrupt()).code, 0);

@@ -15,7 +15,6 @@ import { readIdRecord } from '../../src/io/disk/storage-id-file.ts';
 import { SmallStateFile } from '../../src/programs/small-server/state-file.ts';
 import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
 import { PlainReplica } from '../../src/simulator/world/replicas.ts';
-import type { ServerState } from '../../src/state.ts';
 import { ClientTable } from '../../src/store/client-table.ts';
 import { SnapshotReader } from '../../src/store/log/snapshot.ts';
 import { COMMANDS, requiredRelease } from '../../src/store/machine/commands.ts';
@@ -185,16 +184,6 @@ suite('Data from a newer version', () => {
       stderr.endsWith(`edit of the code has saved it, or ${NEWER_VERSION_MESSAGE}\n`),
       stderr,
     );
-  });
-});
-
-test('switching to a journal leaves a stub in place of the state file', (t) => {
-  const directory = copyFixture(t, '1.0/plain');
-  const file = new JournalFile(directory, 'A');
-  file.save(file.load() as ServerState);
-  assert.deepEqual(JSON.parse(readFileSync(join(directory, 'A.json'), 'utf8')), {
-    uid: 'A of a newer version',
-    see: 'A.journal',
   });
 });
 

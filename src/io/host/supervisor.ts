@@ -95,10 +95,11 @@ export class Supervisor implements RunningServer {
   }
 
   close(done: () => void): void {
-    const { lifetime, files } = this.#parts;
+    const { lifetime, files, socket } = this.#parts;
     const stop = () => {
       this.turns.run(() => {
         files.state.check();
+        socket.dropHeldValues();
         this.#run.replica.stop();
         this.#run.vouching.stop();
       });
@@ -223,8 +224,9 @@ export class Supervisor implements RunningServer {
 
   /** Handles the refusal of a waiting server. */
   #rejoinOrStop(error: WrongStorageError): void {
-    const { host, files } = this.#parts;
+    const { host, files, socket } = this.#parts;
     if (!this.#decidesToRejoin(error)) throw error;
+    socket.dropHeldValues();
     this.#run.replica.stop();
     this.#run = this.#createRun(this.#giveUpVote(files.state.load()));
     this.#startRun();

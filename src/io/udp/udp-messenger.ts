@@ -85,8 +85,8 @@ export class UdpMessenger implements Messenger {
   #linkCheck: LinkCheck | null = null;
   /** The latest message of each type that the replica has sent while the server waits. */
   readonly #held = new Map<string, () => void>();
-  /** Delivers each value that a client has sent, without waiting for a reply, in that time. */
-  readonly #heldValues: (() => void)[] = [];
+  /** The values that clients have sent in that time, without waiting for a reply. */
+  readonly #heldValues: (readonly [ClientAddress, ClientMessage])[] = [];
   /** The cluster's name, cached because `receiver.cluster` rebuilds it on every call. */
   #clusterName: string | null = null;
   #seq = 0;
@@ -296,7 +296,6 @@ export class UdpMessenger implements Messenger {
     this.#tracker?.follow(receiver);
     this.#clusterName = receiver.cluster;
     this.#held.clear();
-    this.#heldValues.length = 0;
     this.#checkListenAddress();
   }
 
@@ -322,7 +321,7 @@ export class UdpMessenger implements Messenger {
     if (refusal !== null) this.reply(client, refusal);
     else if (message.type !== 'propose') return false;
     else if (this.#heldValues.length === MAX_HELD_VALUES) this.#reject(client, TOO_MANY_HELD);
-    else this.#heldValues.push(() => this.#receiver?.receiveFromClient(client, message));
+    else this.#heldValues.push([client, message]);
     if (this.#peerCheck !== null) this.#peerCheck.hasKeptClientWaiting = true;
     return true;
   }
@@ -331,7 +330,14 @@ export class UdpMessenger implements Messenger {
   releaseHeldMessages(): void {
     for (const send of this.#held.values()) send();
     this.#held.clear();
-    for (const deliver of this.#heldValues.splice(0)) deliver();
+    for (const held of this.#heldValues.splice(0)) this.#receiver?.receiveFromClient(...held);
+  }
+
+  /** Traces the loss of the held values. Call it before the replica stops. */
+  dropHeldValues(): void {
+    for (const [client] of this.#heldValues.splice(0)) {
+      this.#reject(client, 'its value is lost: this server stops before it could propose it');
+    }
   }
 
   /**

@@ -24,17 +24,15 @@ export function withDoubtfulStates(schedule: Schedule): Schedule {
   const random = new Random(seed, 'doubtful states');
   const sharesDirectory = random.chance(SHARED_DIRECTORY_SHARE);
   // A server waits for all its peers, so some faults need every server to answer in the end.
-  const allReturn = sharesDirectory || !faults.includes(FAULT.faultyMinority);
-  const allAnswer = allReturn && schedule.founders === undefined;
-  // A peer that has lost its disk cannot vouch for a copy, and cannot rejoin without it.
-  const mayMove = allAnswer && !faults.includes(FAULT.lostDisks);
-  const isUnfounded = allAnswer && random.chance(UNFOUNDED_SHARE);
+  const allAnswer = sharesDirectory || !faults.includes(FAULT.faultyMinority);
+  const isUnfounded =
+    allAnswer && schedule.founders === undefined && random.chance(UNFOUNDED_SHARE);
 
   const added: Action[] = isUnfounded ? crashesAfter(random, uids, 0) : [];
   for (let count = 1 + random.below(3); count > 0; count -= 1) {
-    added.push(...generateOlderFiles(random, schedule, mayMove));
+    added.push(...generateOlderFiles(random, schedule, allAnswer));
   }
-  if (mayMove) {
+  if (allAnswer) {
     const atMs = random.between(0, healMs);
     const downMs = pickDownMs(random);
     for (const uid of uids.filter(() => random.chance(0.6))) {
@@ -51,13 +49,13 @@ export function withDoubtfulStates(schedule: Schedule): Schedule {
 function generateOlderFiles(
   random: Random,
   { uids, healMs }: Schedule,
-  mayMove: boolean,
+  allAnswer: boolean,
 ): Action[] {
   const uid = random.pick(uids);
   const leftover = random.pick([
     'old copy',
     'old state',
-    mayMove ? 'original' : 'old copy',
+    allAnswer ? 'original' : 'old copy',
   ] as const);
   const atMs = random.between(0, healMs);
   const backupMs = Math.max(0, atMs - random.powerOfTen(...MS_EXPONENTS.backupAge));

@@ -91,6 +91,8 @@ const NUMBER_TOO_LARGE = `its instance or proposal number exceeds the limit of $
 /** The services that the simulated world provides to a machine. */
 export interface MachineHost {
   readonly seed: string | number;
+  /** All servers, including those that may join later. */
+  readonly uids: readonly Uid[];
   /** The initial members of the cluster, as listed in every server's cluster file. */
   readonly founders: readonly Uid[];
   /** The replica class that a starting server uses. */
@@ -447,7 +449,7 @@ export class Machine {
         this.#afterSaves(() => {
           this.record = omitsSaveCounts ? { ...record, hasState: false, saves: 0 } : record;
         }),
-      reachable: () => [],
+      reachable: () => world.uids,
       send: (to, message) => {
         this.#storageSeq += 1;
         const seq = this.#storageSeq;

@@ -52,6 +52,7 @@ export function createWipedMachine(
   // The machine uses the world's network and timers, but none of its tracing and checks.
   const host: MachineHost = {
     seed: `${world.seed}/wiped at ${world.nowMs}`,
+    uids: world.uids,
     founders,
     replicaClass,
     skippedSaveSteps,

@@ -45,12 +45,17 @@ async function startOn(
 ) {
   const cluster = await prepareCluster(t, { uids });
   const server = cluster.server('A');
+  if (uids.length > 1) {
+    await cluster.start(); // A gets its vote, and then runs without a quorum
+    await cluster.kill();
+  }
+  const seen = server.events.length;
   const node = ['python3', '-c', TERMINAL_SCRIPT, outputKind, ...command, process.execPath];
   const options = { node, cwd: cluster.directory, hasInput: true };
   const program = startProgram(t, 'server.ts', server.commandLine('--verbose'), options);
   const [, pid] = await program.waitForOutput(/^runs as (\d+)$/m);
   t.after(() => program.hasEnded || process.kill(Number(pid), 'SIGKILL'));
-  await server.waitForEvent('its start', ({ event }) => event === 'start');
+  await server.waitForEvent('its start', ({ event }) => event === 'start', seen);
   return { cluster, server, program, pid: Number(pid) };
 }
 

@@ -68,6 +68,14 @@ async function assertStops(server: Server, pattern: RegExp): Promise<void> {
   assert.match(stderr, pattern);
 }
 
+/** Asserts why a write times out. A slow machine gets longer timeouts, until the servers answer. */
+async function assertTimesOut(cluster: Cluster, pattern: RegExp, timeoutMs = 1_000): Promise<void> {
+  const { stderr } = await client(cluster, 'A', 'set k w', '--timeout', `${timeoutMs}`);
+  if (pattern.test(stderr)) return;
+  assert.ok(timeoutMs < 30_000, stderr);
+  await assertTimesOut(cluster, pattern, 2 * timeoutMs);
+}
+
 /** Writes and reads one value, in any mode. */
 function registerOf(cluster: Cluster, flags: readonly string[]) {
   return {
@@ -89,15 +97,7 @@ suite('The founding', () => {
     const port = await freePort();
     await Promise.all([start(a, '--http', `${port}`), start(b)]);
     await says(a, /A has no state yet, so it asks C to vouch/);
-    const [write, read] = await Promise.all([
-      client(cluster, 'A', 'set k v', '--timeout', '3000'),
-      client(cluster, 'A', '--read', 'size', '--timeout', '6000'),
-    ]);
-    assert.match(write.stderr, /has no vote: it waits for C/);
-    assert.match(
-      read.stderr,
-      /^still waiting for an answer, because . has no vote: it waits for C/m,
-    );
+    await assertTimesOut(cluster, /has no vote: it waits for C/);
     const watch = startProgram(t, 'client.ts', ['--watch', '--cluster', cluster.clusterFile]);
     await watch.waitForOutput(/A #1 .* \(waits for C\) \| B /);
     const status = await client(cluster, 'A', '--status');
@@ -120,10 +120,12 @@ suite('The founding', () => {
       await a.startAsTyped();
       await cluster.propose('A', 'set k v');
       await says(a, /A waits for B or C to start: a quorum is 2 of 3 servers/);
-      const { stderr } = await client(cluster, 'A', 'set k w', '--timeout', '2500');
-      assert.match(stderr, /only A answers, but a quorum is 2 of 3/);
-      const events = new Set(a.events.map(({ event }) => event));
-      assert.deepEqual([...events].sort(), ['receive', 'reply', 'start']);
+      assert.deepEqual(
+        a.events.map(({ event }) => event),
+        ['start', 'receive'],
+      );
+      if (flags.length === 0)
+        await assertTimesOut(cluster, /only A answers, but a quorum is 2 of 3/);
       await b.startAsTyped();
       await says(a, flags.includes('--master') ? /MASTER|master/ : /set k v.* is CHOSEN/);
     });

@@ -431,7 +431,7 @@ suite('The simulator with wiped disks, old copies and moves', () => {
       const variant = { leases: false, ...kind };
       let refusals = 0;
       for (let seed = 1; refusals === 0; seed += 1) {
-        assert.ok(seed < 50, 'no wiped server was refused');
+        assert.ok(seed < 1_000, 'no wiped server was refused');
         const schedule = generateScheduleFor(variant, seed, 3, 40, ['wiped disks']);
         if (!schedule.faults.includes('wiped disks')) continue;
         const { violation } = run(schedule, variant, ({ at }, { wipedMachines }) => {

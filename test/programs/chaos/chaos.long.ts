@@ -93,7 +93,7 @@ suite('A chaos run that fails or is interrupted', () => {
 
   test('reports the invariant, event, seed and files after a server loses its state', async (t) => {
     const { chaos, directory, seed } = await startChaosUntilKill(t);
-    for (const name of ['A.json', 'A.mark']) {
+    for (const name of ['A.json', 'A.ids']) {
       unlinkSync(join(directory, 'state', name)); // the server loses its promises without noticing
     }
     const { code, stdout } = await chaos.end();

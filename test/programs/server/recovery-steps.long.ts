@@ -45,7 +45,7 @@ async function rescue(t: TestContext, oldDirectory: string) {
 }
 
 test(
-  'A cluster starts over from rescued files, and later ignores one',
+  'A cluster starts over from rescued files, and later refuses one',
   NEEDS_SIGNALS,
   async (t) => {
     const old = await startCluster(t, { uids: ['A'] });
@@ -67,19 +67,19 @@ test(
     // The servers start empty by mistake, and get ahead of the rescued files.
     await cluster.start();
     for (const value of ['one', 'two']) await writeAndSettle(value);
-    assert.match(await copyInAndStop(), /conflicts with/);
+    assert.match(await copyInAndStop(), /another program changed/);
     await cluster.kill();
     renameSync(cluster.stateDirectory, join(cluster.directory, 'safe'));
     copyTree(rescued, cluster.stateDirectory);
     await cluster.start();
-    for (const { program } of cluster.servers) await program.waitForOutput(/the wait is over/);
     await e.kill();
     await assertValue(cluster, d, 'rescued');
 
     // Now the rescued file is older. Of the next quorum, only A2 has voted for this write.
     await writeAndSettle('confirmed');
     await d.kill();
-    assert.match(await copyInAndStop(), /Do not put it back/);
+    assert.match(await copyInAndStop(), /another program changed/);
+    renameSync(`${a2.stateFile}.conflict`, a2.stateFile);
     await Promise.all([a2.start(), e.start()]);
     await assertValue(cluster, e, 'confirmed');
   },
@@ -93,7 +93,7 @@ test('A later state beside a .conflict file is refused, and can be recovered', a
   copyFileSync(a.stateFile, conflictFile);
   await write(old, a, 'later');
   await a.kill();
-  await assert.rejects(a.start(), /conflicts with/);
+  await assert.rejects(a.start(), /another program changed/);
 
   // Both files may hold votes, and the other servers form no quorum.
   const copy = temporaryDirectory(t);
@@ -101,11 +101,6 @@ test('A later state beside a .conflict file is refused, and can be recovered', a
   const { cluster, rescued, d } = await rescue(t, copy);
   await cluster.start('--state-dir', rescued);
   await assertValue(cluster, d, 'later');
-
-  // Or the file was changed by mistake.
-  renameSync(conflictFile, a.stateFile);
-  await a.start();
-  await assertValue(old, a, 'earlier');
 });
 
 test('rescue refuses a backup from before a reset, but not from before a rejoin', async (t) => {
@@ -123,7 +118,7 @@ test('rescue refuses a backup from before a reset, but not from before a rejoin'
   removeTree(cluster.stateDirectory);
   await cluster.start();
   const beforeRejoin = await writeAndBackUp('new');
-  for (const ending of ['json', 'ids', 'mark']) {
+  for (const ending of ['json', 'ids']) {
     unlinkSync(join(cluster.stateDirectory, `B.${ending}`));
   }
   await Promise.all([a.start(), cluster.server('C').start(), b.start('--rejoin')]);

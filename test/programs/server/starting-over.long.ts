@@ -1,11 +1,10 @@
 /** The advice of a refused server, and the manual's section for it, lead to a working cluster. */
 import assert from 'node:assert/strict';
-import { renameSync, unlinkSync, writeFileSync } from 'node:fs';
+import { renameSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import { removeTree } from '../../../src/io/cli/remove-tree.ts';
-import { readBookFile } from '../../support/book.ts';
 import {
   type Cluster,
   client,
@@ -50,9 +49,9 @@ function removeState(cluster: Cluster, uid: Uid, ...extensions: string[]): void 
 test('a server that lost its files advises --rejoin, and votes again with it', async (t) => {
   const cluster = await startClusterWithData(t);
   await cluster.server('B').kill();
-  removeState(cluster, 'B', 'json', 'mark');
+  removeState(cluster, 'B', 'json');
   assert.match(await startAndExpectRefusal(cluster, 'B'), /set aside any files B\.\*, .* --rejoin/);
-  removeState(cluster, 'B', 'ids', 'stamp');
+  removeState(cluster, 'B', 'ids');
   await cluster.server('B').start('--rejoin');
   const b = cluster.server('B').program;
   await b.waitForOutput(/I will vote from/);
@@ -63,17 +62,12 @@ test('a server that lost its files advises --rejoin, and votes again with it', a
   assert.match(await set(cluster, 'B', 'three'), /instance 6/);
 });
 
-test('a server that has only its state file prints the id that the manual needs to keep it', async (t) => {
+test('a server that has only its state file votes again', async (t) => {
   const cluster = await startClusterWithData(t);
   await cluster.server('B').kill();
-  removeState(cluster, 'B', 'ids', 'mark');
-  const refusal = await startAndExpectRefusal(cluster, 'B');
-  assert.match(refusal, /storage id was missing.*\nTo keep the data/);
-  const [, id = ''] = /with the id (\S+): see "A storage id is missing"/.exec(refusal) ?? [];
-  const [record = ''] = /^\{"id":"ID".*/m.exec(readBookFile('src/docs/troubleshooting.adoc')) ?? [];
-  writeFileSync(join(cluster.stateDirectory, 'B.ids'), record.replace('ID', id));
+  removeState(cluster, 'B', 'ids');
   await cluster.server('B').start();
-  await cluster.server('B').program.waitForOutput(/the wait is over/);
+  await cluster.waitFor('the stamp of B', () => cluster.isStamped('B'));
   await cluster.server('C').kill();
   assert.match(await set(cluster, 'B', 'kept'), /instance 4/);
 });
@@ -81,7 +75,7 @@ test('a server that has only its state file prints the id that the manual needs 
 test('after a reset that has missed a server, the advice starts over with all', async (t) => {
   const cluster = await startClusterWithData(t);
   await Promise.all(['A', 'B'].map((uid) => cluster.server(uid).kill()));
-  for (const uid of ['A', 'B']) removeState(cluster, uid, 'json', 'mark', 'ids', 'stamp');
+  for (const uid of ['A', 'B']) removeState(cluster, uid, 'json', 'ids');
   const refusal = await startAndExpectRefusal(cluster, 'A');
   assert.match(refusal, /If you have reset the cluster but missed C.*\nTo start over/);
   await startOver(t, cluster);
@@ -100,9 +94,7 @@ test('if all servers wait to rejoin, they report it and explain how to start ove
   for (const uid of cluster.uids) removeState(cluster, uid, 'json');
   await cluster.start('--rejoin');
   const { program } = cluster.server('A');
-  await program.waitForOutput(
-    /To keep the data.*\n.*lost quorum.*\nTo start over.*"Reset a cluster"/,
-  );
+  await program.waitForOutput(/To keep the data.*\n.*lost quorum.*\nTo start over.*\n +rm -r /);
   assert.match((await client(cluster, 'A', '--status')).stdout, /cannot rejoin/);
   await startOver(t, cluster);
 });

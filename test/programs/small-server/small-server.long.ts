@@ -123,7 +123,7 @@ suite('The small server', { concurrency: 3 }, () => {
       [[...argumentsOf(cluster), '--master'], /--master/],
       [argumentsOf(cluster, 'X'), /no server X/],
       [[...argumentsOf(cluster), '--cluster', remote], /must be like 127/],
-      [argumentsOf(cluster), /a real C has voted/],
+      [argumentsOf(cluster), /a real C has run/],
     ] as const) {
       const { code, stderr } = await run(file, ...args);
       assert.match(stderr, /^error: .*\nusage: .*\n$/);

@@ -45,7 +45,9 @@ suite('A server with a journal', () => {
 
     const path = journalPath(cluster, 'A');
     const bytes = readFileSync(path);
-    writeFileSync(path, Buffer.from(bytes).fill(FILLER, bytes.indexOf(FILLER) - 5)); // a torn line
+    const torn = Buffer.from(bytes);
+    torn.write('{"checks', bytes.indexOf(FILLER));
+    writeFileSync(path, torn);
     await cluster.server('A').start();
     await cluster.server('A').kill();
 

@@ -76,7 +76,7 @@ test('a server with a state says that it ignores --join, also with --quiet', asy
   await other.kill();
   const flags = ['-q', '--state-dir', other.stateDirectory];
   const { program } = await startJoiningServer(t, cluster, 'D', ...flags);
-  await program.waitForOutput(/^--join is ignored: D has a state in .*, with the members D;/m);
+  await program.waitForOutput(/^--join is ignored: D has a state in .*, with the members D$/m);
 });
 
 test('server and client reject invalid membership options with exit code 2', async () => {
