@@ -29,7 +29,6 @@ import {
   type ReadChunk,
 } from '../../store/journal/journal-lines.ts';
 import { chunkReader } from './file-chunks.ts';
-import { readJournalOutline } from './journal-outline.ts';
 import { JsonStateFile } from './json-state-file.ts';
 import { createInodeCheck, type InodeCheck, OwnFile } from './own-files.ts';
 import { readStateOnDisk } from './read-state.ts';
@@ -155,10 +154,6 @@ export class JournalFile implements StateFile {
   check(): void {
     if (this.#file === null) this.#jsonFile.check();
     else this.#directory.check(this.#ownFile);
-  }
-
-  peekAt(uid: Uid): unknown {
-    return readJournalOutline(this.#directory.path, uid) ?? this.#jsonFile.peekAt(uid);
   }
 
   peek(): unknown {

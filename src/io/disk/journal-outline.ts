@@ -11,7 +11,14 @@ import { readJournalEntries } from '../../store/journal/journal-lines.ts';
 import { chunkReader } from './file-chunks.ts';
 import { withOpenFile } from './state-directory.ts';
 
-const OUTLINE_FIELDS = ['instanceNumber', 'votesFrom', 'saves', 'storageIds', 'membership'];
+const OUTLINE_FIELDS = [
+  'members',
+  'instanceNumber',
+  'votesFrom',
+  'saves',
+  'storageIds',
+  'membership',
+];
 
 /** Reads the outline of a server's journal; null if it has none. Throws if it is damaged. */
 export function readJournalOutline(directory: string, uid: Uid): object | null {

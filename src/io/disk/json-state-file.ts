@@ -82,10 +82,6 @@ export class JsonStateFile implements StateFile {
     this.#directory.check(this.#ownFile);
   }
 
-  peekAt(uid: Uid): unknown {
-    return readJsonState(this.#directory.path, uid);
-  }
-
   readonly takesOver = null;
 
   /** Does nothing: no other format migrates to this one. */

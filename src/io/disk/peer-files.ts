@@ -1,39 +1,46 @@
 /** The files of other servers in a state directory: see `layers/lost-disk/shared-directory.ts`. */
+import { readdirSync } from 'node:fs';
 import type { Uid } from '../../composable-paxos.ts';
 import type { IdRecord } from '../../layers/lost-disk/id-record.ts';
-import type { PeerFiles } from '../../layers/lost-disk/shared-directory.ts';
+import type { PeerFiles, PeerState } from '../../layers/lost-disk/shared-directory.ts';
+import { readOutline } from '../../layers/lost-disk/storage-id-claims.ts';
+import { type Cluster, isLoopback } from '../cluster.ts';
 import { hasFiles } from './extension-files.ts';
+import { readJsonState } from './json-state-file.ts';
 import { readIdRecord } from './storage-id-file.ts';
 
-type PeerState = ReturnType<PeerFiles['stateOf']>;
+/** What a server knows of its cluster before it starts. */
+interface Members {
+  readonly founders: readonly Uid[];
+  readonly cluster: Cluster;
+  findVoters?(stored: unknown): readonly Uid[] | null;
+}
 
-export class PeerFilesOnDisk implements PeerFiles {
-  readonly isLocal: boolean;
-  readonly #directory: string;
-  readonly #readState: (uid: Uid) => PeerState;
-  /** A long journal is read only once. If its server runs later, that server answers itself. */
-  readonly #states = new Map<Uid, PeerState>();
-
-  /** `readState` may throw. */
-  constructor(directory: string, isLocal: boolean, readState: (uid: Uid) => PeerState) {
-    this.isLocal = isLocal;
-    this.#directory = directory;
-    this.#readState = readState;
-  }
-
-  has(uid: Uid): boolean {
-    return hasFiles(this.#directory, uid);
-  }
-
-  recordOf(uid: Uid): IdRecord | null {
-    return unlessUnusable(() => readIdRecord(this.#directory, uid));
-  }
-
-  stateOf(uid: Uid): PeerState {
-    const state = this.#states.get(uid) ?? unlessUnusable(() => this.#readState(uid));
-    this.#states.set(uid, state);
-    return state;
-  }
+/** Returns a view of the directory, which reads a file only when it is asked for it. */
+export async function openPeerFiles(directory: string, members: Members): Promise<PeerFiles> {
+  const { founders, cluster } = members;
+  // A plain server loads the code for journals only if a peer has one.
+  const hasJournal = readdirSync(directory).some((name) => name.endsWith('.journal'));
+  const journals = hasJournal ? await import('./journal-outline.ts') : null;
+  const readState = (uid: Uid): PeerState | null => {
+    const stored = journals?.readJournalOutline(directory, uid) ?? readJsonState(directory, uid);
+    const outline = readOutline(stored);
+    const { members: theirs = founders } = Object(stored);
+    const isOfOtherCluster = `${[...theirs].sort()}` !== `${founders.toSorted()}`;
+    const uids = members.findVoters?.(stored) ?? founders;
+    return outline && { ...outline, uids, isOfOtherCluster };
+  };
+  // A long journal is read only once. If its server runs later, that server answers itself.
+  const states = new Map<Uid, PeerState | null>();
+  return {
+    isLocal: [...cluster.values()].every(isLoopback),
+    has: (uid) => hasFiles(directory, uid),
+    recordOf: (uid): IdRecord | null => unlessUnusable(() => readIdRecord(directory, uid)),
+    stateOf(uid) {
+      states.set(uid, states.get(uid) ?? unlessUnusable(() => readState(uid)));
+      return states.get(uid) ?? null;
+    },
+  };
 }
 
 /** A damaged file is for its own server to report. */

@@ -9,7 +9,6 @@
 import type * as nodeFs from 'node:fs';
 import { constants } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import type { Uid } from '../../composable-paxos.ts';
 import type { Storage } from '../../environment.ts';
 import { describeError, errorCodeOf, Failure } from '../cli/failure.ts';
 import { openDirectory, syncDirectory } from './directories.ts';
@@ -70,8 +69,6 @@ export interface StateFile extends Storage {
    * old file cannot be replaced.
    */
   settle(): void;
-  /** Reads a state of another server in this directory, without its data. May throw. */
-  peekAt(uid: Uid): unknown;
   /** Throws a `Failure` if another program has changed the file, unless a save has failed. */
   check(): void;
   /** Closes the file descriptors, without writing anything. A later `save` throws. */
@@ -169,6 +166,7 @@ export class StateDirectory {
     try {
       withFileErrors(file.path, 'written', write);
       file.encodeSaved = encode;
+      file.hasFailed = false;
     } catch (error) {
       file.hasFailed = true;
       throw error;

@@ -52,7 +52,7 @@ export class StorageIdFile {
   readonly #directory: StateDirectory;
   readonly #ownFile: OwnFile;
   #hasBirthTimes = true;
-  #hasSaved = false;
+  #hasRemovedOldFiles = false;
 
   /** Throws a `Failure` if the directory cannot be opened. */
   constructor(directory: string, uid: Uid) {
@@ -80,10 +80,11 @@ export class StorageIdFile {
         this.#hasBirthTimes = false;
         this.#replace(record);
       }
-      for (const ending of this.#hasSaved ? [] : OLD_FILE_ENDINGS) {
+      if (this.#hasRemovedOldFiles || !record.isOriginal) return;
+      for (const ending of OLD_FILE_ENDINGS) {
         removeFile(join(this.#directory.path, `${this.#uid}.${ending}`), fs);
       }
-      this.#hasSaved = true;
+      this.#hasRemovedOldFiles = true;
     });
   }
 

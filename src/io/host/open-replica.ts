@@ -7,6 +7,7 @@ import type { ReplicatedValue } from '../../replicated-value.ts';
 import { isLoopback } from '../cluster.ts';
 import { resolveStateDirectory } from '../disk/directories.ts';
 import { lockFiles } from '../disk/file-lock.ts';
+import { openPeerFiles } from '../disk/peer-files.ts';
 import { StorageIdFile } from '../disk/storage-id-file.ts';
 import { UdpMessenger } from '../udp/udp-messenger.ts';
 import type { Host, ReplicaClass, ReplicaOptions } from './host.ts';
@@ -46,9 +47,10 @@ export async function openReplica(
     const stored = files.load(options, host);
     const found = await host.findMembers?.(stored, socket);
     const members = found ?? { founders: [...cluster.keys()], cluster };
+    const peerFiles = await openPeerFiles(directory, members);
 
     // The replica. The supervisor makes another one if the server has to rejoin.
-    const parts = { options, host, lifetime, socket, files, members, onWarning };
+    const parts = { options, host, lifetime, socket, files, peerFiles, members, onWarning };
     const supervisor = new Supervisor(parts, stored, (storage, extras) => {
       const environment = new SystemEnvironment(turns, messenger, storage, extras);
       return new Replica(uid, members.founders, environment);

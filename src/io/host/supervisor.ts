@@ -9,6 +9,7 @@ import type { Storage } from '../../environment.ts';
 import { LinkCheck } from '../../layers/link-check.ts';
 import { HeldTimers } from '../../layers/lost-disk/held-timers.ts';
 import type {} from '../../layers/lost-disk/rejoin-strategy.ts'; // declares the event `rejoin`
+import type { PeerFiles } from '../../layers/lost-disk/shared-directory.ts';
 import { readOutline } from '../../layers/lost-disk/storage-id-claims.ts';
 import { type StorageProblem, WrongStorageError } from '../../layers/lost-disk/storage-ids.ts';
 import { Vouching, type VouchingHost } from '../../layers/lost-disk/vouching.ts';
@@ -17,8 +18,7 @@ import type { ReplicatedValue } from '../../replicated-value.ts';
 import { type ServerState, stateAfterDiskLoss } from '../../state.ts';
 import { isError } from '../../validation/built-ins.ts';
 import { FatalStateError } from '../../validation/cluster-check.ts';
-import { isLoopback } from '../cluster.ts';
-import { PeerFilesOnDisk } from '../disk/peer-files.ts';
+import { errorCodeOf } from '../cli/failure.ts';
 import type { Turns } from '../turns.ts';
 import { PeerCheck } from '../udp/peer-check.ts';
 import type { UdpMessenger } from '../udp/udp-messenger.ts';
@@ -42,6 +42,7 @@ interface Parts {
   readonly lifetime: Lifetime;
   readonly socket: UdpMessenger;
   readonly files: ReplicaFiles;
+  readonly peerFiles: PeerFiles;
   readonly members: ClusterMembers;
   /** Warns once for each topic, unlike the host's own method. */
   readonly onWarning: OnWarning;
@@ -64,6 +65,8 @@ export class Supervisor implements RunningServer {
   /** True from when the replica loads its state until it has accepted that state. */
   #isRestoring = false;
   #hasStarted = false;
+  /** The state on disk. A store's is large, so it is kept only until the server may vote. */
+  #stored: unknown = null;
 
   /** Creates the first replica, for the state that is `stored`. Throws if it is refused. */
   constructor(parts: Parts, stored: unknown, createReplica: CreateReplica) {
@@ -82,7 +85,7 @@ export class Supervisor implements RunningServer {
   /** Starts the replica in a turn, and returns it. Throws if it cannot start. */
   start(): ReplicatedValue {
     const { options, host, lifetime, files, members } = this.#parts;
-    const { replica, vouching } = this.#run;
+    const { vouching } = this.#run;
     checkWaitOptions(options, vouching.doubt, files.directory);
     if (files.record === null && vouching.doubt === 'new') members.checkNewFounder?.();
     lifetime.throwIfFailed();
@@ -90,6 +93,7 @@ export class Supervisor implements RunningServer {
     this.turns.run(() => this.#startRun());
     lifetime.throwIfFailed();
     this.#hasStarted = true;
+    const { replica } = this.#run; // the server may have begun to rejoin already
     host.onStarted(replica, files.state);
     return replica;
   }
@@ -121,15 +125,16 @@ export class Supervisor implements RunningServer {
   #createRun(stored: unknown): Run {
     const { options, files, members, host, onWarning } = this.#parts;
     const found = { record: files.record, state: readOutline(stored) };
-    const unloaded = [stored]; // a store's state is large, so only the replica may keep it
+    this.#stored = stored;
     const storage: Storage = {
       load: () => {
         this.#isRestoring = true;
-        return unloaded.pop();
+        return this.#stored;
       },
       save: (state) => {
         const startMs = performance.now();
         vouching.save(files, state);
+        if (vouching.doubt !== null) this.#stored = state;
         host.onSaved?.(performance.now() - startMs);
       },
     };
@@ -152,23 +157,19 @@ export class Supervisor implements RunningServer {
   }
 
   #createVouchingHost(timers: HeldTimers): VouchingHost {
-    const { options, host, socket, files, members } = this.#parts;
-    const readPeerState = (uid: Uid) => {
-      const stored = files.state.peekAt(uid);
-      const outline = readOutline(stored);
-      return outline && { ...outline, uids: members.findVoters?.(stored) ?? members.founders };
-    };
+    const { options, host, socket, files, peerFiles, members } = this.#parts;
     return {
       clock: { now: () => performance.now(), after: (...args) => this.turns.after(...args) },
-      peerFiles: new PeerFilesOnDisk(files.directory, this.#isLocal, readPeerState),
+      peerFiles,
       isJoining: members.isLetIn === true,
       random: Math.random,
       saveRecord: (record) => files.saveRecord(record),
+      isTransient: (error) => ['EMFILE', 'ENFILE'].includes(errorCodeOf(Object(error).cause) ?? ''),
       send: (to, message) => socket.sendStorageMessage(to, message),
       reachable: () => [...members.cluster.keys()],
       isQuorumEnough: (doubt) => isQuorumEnough(options, doubt),
       onVouched: (isFounding) => {
-        this.#saveFounders();
+        this.#saveAfterWait();
         host.onVouched(isFounding);
         timers.release();
         socket.releaseHeldMessages();
@@ -177,16 +178,13 @@ export class Supervisor implements RunningServer {
     };
   }
 
-  get #isLocal(): boolean {
-    return [...this.#parts.members.cluster.values()].every(isLoopback);
-  }
-
-  /** If the members can change, the cluster file will change too, so a state must name them. */
-  #saveFounders(): void {
+  /** With members, even an empty state is saved: the cluster file may soon name other founders. */
+  #saveAfterWait(): void {
     const { options, files, members } = this.#parts;
-    if (options.hasMembers !== true || files.record?.hasState) return;
-    const state = { ...stateAfterDiskLoss(options.uid, members.founders), votesFrom: 1 };
-    this.#run.vouching.save(files, state);
+    const empty = { ...stateAfterDiskLoss(options.uid, members.founders), votesFrom: 1 };
+    const state = (this.#stored as ServerState | null) ?? (options.hasMembers ? empty : null);
+    this.#stored = null;
+    if (state !== null) this.#run.vouching.save(files, state);
   }
 
   /** Routes incoming messages to the replica, and starts it. Call it in a turn. */
@@ -199,9 +197,9 @@ export class Supervisor implements RunningServer {
     socket.deliverTo(replica, peerCheck, linkCheck);
     this.#startFromSavedState(replica);
     if (vouching.doubt === 'copy') members.checkCopy?.(replica);
+    if (vouching.doubt === null) this.#stored = null;
     vouching.start();
-    const isLocal = this.#isLocal;
-    reportWait({ replica, vouching, peerCheck, isLocal, turns: this.turns, host, onWarning });
+    reportWait({ vouching, peerCheck, turns: this.turns, host, onWarning });
   }
 
   #startFromSavedState(replica: ReplicatedValue): void {
@@ -230,7 +228,7 @@ export class Supervisor implements RunningServer {
     this.#run.replica.stop();
     this.#run = this.#createRun(this.#giveUpVote(files.state.load()));
     this.#startRun();
-    host.onStarted(this.#run.replica, files.state);
+    if (this.#hasStarted) host.onStarted(this.#run.replica, files.state);
   }
 
   /** Returns whether the server answers this refusal by rejoining, and if so tells its host. */

@@ -1,7 +1,6 @@
 /** The options that shorten the wait of `layers/lost-disk/vouching.ts`, and reports of the wait. */
 import type { Uid } from '../../composable-paxos.ts';
 import type { Doubt, Vouching } from '../../layers/lost-disk/vouching.ts';
-import type { ReplicatedValue } from '../../replicated-value.ts';
 import { Failure } from '../cli/failure.ts';
 import type { Turns } from '../turns.ts';
 import type { PeerCheck } from '../udp/peer-check.ts';
@@ -25,8 +24,8 @@ export interface WaitOptions {
 export interface Wait {
   readonly doubt: Doubt;
   readonly peers: readonly Uid[];
-  /** Whether it is the first server of a new cluster on this machine, which needs only a quorum. */
-  readonly isAlone: boolean;
+  /** If a quorum in this server's directory is enough, how many of the `peers` must start there. */
+  readonly missingStarts: number | null;
 }
 
 /** Tests whether an option can lower the wait to a quorum. One that all founders need cannot. */
@@ -61,11 +60,8 @@ export function checkWaitOptions(
 }
 
 interface WaitingServer {
-  readonly replica: ReplicatedValue;
   readonly vouching: Vouching;
   readonly peerCheck: PeerCheck;
-  /** Whether all servers are on this machine. */
-  readonly isLocal: boolean;
   readonly turns: Turns;
   readonly host: { onWaiting?(wait: Wait): void };
   onWarning(warning: Wait & { readonly kind: 'still waiting' }): void;
@@ -73,18 +69,17 @@ interface WaitingServer {
 
 /**
  * Tells the host what the server waits for, until the wait ends. One server has to start first, so
- * a server that is alone says nothing until a client needs it, or until it is time for advice.
+ * one that only lacks a quorum says nothing until a client needs it, or until it is time for advice.
  */
 export function reportWait(server: WaitingServer, waitedMs = WAIT_REPORT_MS): void {
-  const { replica, vouching, peerCheck, isLocal, turns, host } = server;
+  const { vouching, peerCheck, turns, host } = server;
   if (vouching.doubt === null) return;
   turns.after(WAIT_REPORT_MS, () => {
-    const { doubt, waitsFor: peers } = vouching;
+    const { doubt, waitsFor: peers, missingStarts } = vouching;
     if (doubt === null || peers.length === 0) return;
-    const isAlone = isLocal && doubt === 'new' && peers.length === replica.uids.length - 1;
-    const wait = { doubt, peers, isAlone };
+    const wait = { doubt, peers, missingStarts };
     const isLong = waitedMs >= WAIT_ADVICE_MS;
-    if (!isAlone || isLong || peerCheck.hasKeptClientWaiting) host.onWaiting?.(wait);
+    if (missingStarts === null || isLong || peerCheck.hasKeptClientWaiting) host.onWaiting?.(wait);
     if (isLong) server.onWarning({ kind: 'still waiting', ...wait });
     reportWait(server, waitedMs + WAIT_REPORT_MS);
   });

@@ -34,11 +34,11 @@ export class PeerCheck {
     return this.#vouching.claim();
   }
 
-  /** Returns the name of a datagram's sender if that server knows this one's id, or else null. */
-  findAcquaintance(fields: DatagramFields): Uid | null {
+  /** Returns the name of a datagram's sender if its ids show that it is of this cluster. */
+  identifyMember(fields: DatagramFields): Uid | null {
     const claim = readClaim(fields);
     if (claim === null || typeof claim === 'string') return null;
-    return this.#vouching.isKnownTo(claim) ? claim.uid : null;
+    return this.#vouching.isOfSameCluster(claim) ? claim.uid : null;
   }
 
   /** Handles a query or a report. Returns why it is invalid, or null. Throws if we must stop. */

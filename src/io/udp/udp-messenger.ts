@@ -346,7 +346,7 @@ export class UdpMessenger implements Messenger {
    */
   #meetNewMember(peer: Uid | null, fields: DatagramFields, source: Address): boolean {
     if (!this.#hasMembers || Object(fields['storageIds']).uid === peer) return false;
-    const uid = this.#peerCheck?.findAcquaintance(fields) ?? this.#uid;
+    const uid = this.#peerCheck?.identifyMember(fields) ?? this.#uid;
     if (uid === this.#uid || this.#transport.addressBook.has(uid)) return false;
     this.setAddresses(new Map([[uid, source]]));
     return true;

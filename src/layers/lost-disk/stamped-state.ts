@@ -27,6 +27,8 @@ export interface RecordHost {
   readonly clock: Pick<Clock, 'now' | 'after'>;
   /** Returns once the record would survive a power cut. Throws otherwise. */
   saveRecord(record: IdRecord): void;
+  /** Tests whether an error of `saveRecord` may pass, and has left the file as it was. */
+  isTransient?(error: unknown): boolean;
 }
 
 export class StampedState {
@@ -61,7 +63,10 @@ export class StampedState {
 
   /** Returns once the record is on disk. Does nothing if it is there already. */
   saveRecord(): void {
-    if (this.#isRecordSaved) return;
+    if (!this.#isRecordSaved) this.#writeRecord();
+  }
+
+  #writeRecord(): void {
     this.#record = { ...this.#record, saves: this.counts.own };
     this.#host.saveRecord(this.#record);
     this.#isRecordSaved = true;
@@ -85,9 +90,7 @@ export class StampedState {
   renewStamp(): void {
     this.#renewalTimer?.cancel();
     this.#renewalTimer = null;
-    if (!this.#record.isOriginal) return;
-    this.#isRecordSaved = false;
-    this.saveRecord();
+    if (this.#record.isOriginal) this.#writeRecord();
   }
 
   #renewLater(): void {
@@ -98,6 +101,16 @@ export class StampedState {
     if (this.#renewalTimer !== null && !endsPause) return;
     this.#renewalTimer?.cancel();
     const delayMs = endsPause ? RENEWAL_DELAY_MS : RENEWAL_INTERVAL_MS;
-    this.#renewalTimer = clock.after(delayMs, () => this.renewStamp());
+    this.#renewalTimer = clock.after(delayMs, () => this.#renewOrRetry());
+  }
+
+  /** No message depends on a renewal, so the server need not stop if it can try again. */
+  #renewOrRetry(): void {
+    try {
+      this.renewStamp();
+    } catch (error) {
+      if (this.#host.isTransient?.(error) !== true) throw error;
+      this.#renewalTimer = this.#host.clock.after(PAUSE_MS, () => this.#renewOrRetry());
+    }
   }
 }

@@ -141,11 +141,9 @@ export class StorageIdCheck {
     return this.claimAbout(uid, earlierIdOf(record, uid, id));
   }
 
-  /** Records a peer's move, unless that peer has voted with other files in the meantime. */
+  /** Records the move in a peer's own claim. */
   recordMove(claim: Claim): void {
-    const { uid, id, saves } = claim;
-    if (id === null || whyOutdated(this.#state.record, claim) !== null) return;
-    if ((saves[uid] ?? 0) >= this.#state.counts.of(uid, id)) this.#learn(uid, id, claim);
+    if (claim.id !== null) this.#learn(claim.uid, claim.id, claim);
   }
 
   /**
@@ -244,6 +242,8 @@ export class StorageIdCheck {
     const recorded = record.peers[uid];
     const isNewerId = recorded === undefined || generationOf(id) > generationOf(recorded);
     if (!isNewerId && id !== recorded) return;
+    // Files that lack a later save must not replace those that have it.
+    if ((claim.saves[uid] ?? 0) < counts.of(uid, id)) return;
     counts.hear(uid, id, claim.saves[uid] ?? 0);
     const moveCount = claim.moves?.[uid] ?? 0;
     if (!isNewerId && moveCount <= (record.moves[uid] ?? 0)) return;

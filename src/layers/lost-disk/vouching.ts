@@ -25,7 +25,12 @@ import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Storage, Timer } from '../../environment.ts';
 import { MissingStateError, type ServerState } from '../../state.ts';
 import { findRecord, type IdRecord, randomId, type StateOutline } from './id-record.ts';
-import { answerByFiles, type PeerFiles } from './shared-directory.ts';
+import {
+  answerByFiles,
+  countMissingUsers,
+  isElsewhere,
+  type PeerFiles,
+} from './shared-directory.ts';
 import { type RecordHost, StampedState } from './stamped-state.ts';
 import {
   type Claim,
@@ -78,7 +83,10 @@ export interface VouchingHost extends RecordHost {
   reachable(): readonly Uid[];
   /** Whether the operator has ruled out this doubt, so that the word of a quorum is enough. */
   isQuorumEnough(doubt: Doubt): boolean;
-  /** Called when the wait has ended. `isFounding` if none of the servers has saved anything. */
+  /**
+   * Called when the wait has ended. `isFounding` if none of the servers has saved anything. It must
+   * save the state again, if there is one, so that the state has the record's ids.
+   */
   onVouched(isFounding: boolean): void;
   /** Called if a peer refuses the server while it waits. It must stop the replica, or throw. */
   onRefused(error: WrongStorageError): void;
@@ -97,6 +105,8 @@ export class Vouching {
   /** The latest voters that a peer has reported, if they are later than this server's own. */
   #laterVoters: Voters | null = null;
   readonly #vouched = new Set<Uid>();
+  /** This server, and the peers that have asked it to vouch. */
+  readonly #waiting = new Set<Uid>();
   /** The peers that keep no ids, and so have nothing to remember. */
   readonly #peersWithoutIds = new Set<Uid>();
   /** The peers that were asked out of turn since the last query to all. */
@@ -125,6 +135,7 @@ export class Vouching {
     }
     if (this.#doubt === null) this.#trustFiles();
     this.#isFounding = this.#doubt === 'new';
+    this.#waiting.add(voter.uid);
   }
 
   /** Why the server waits; null if it does not. */
@@ -136,6 +147,18 @@ export class Vouching {
   get waitsFor(): readonly Uid[] {
     if (this.#doubt === null || this.#isStopped) return [];
     return this.#voters.uids.filter((uid) => !this.#hasVouched(uid));
+  }
+
+  /**
+   * How many more servers must start in this server's directory to end the wait. Null if that is
+   * not enough, or if the servers seem to have directories of their own.
+   */
+  get missingStarts(): number | null {
+    const [{ peerFiles }, { uids }] = [this.#host, this.#voters];
+    const hasOwnDirectory = (uid: Uid) =>
+      this.#vouched.has(uid) ? !peerFiles.has(uid) : isElsewhere(peerFiles, uids, uid);
+    if (uids.some(hasOwnDirectory)) return null;
+    return countMissingUsers(peerFiles, uids, this.#waiting) || null;
   }
 
   get #voters(): Voters {
@@ -166,9 +189,13 @@ export class Vouching {
     return this.#check.claim();
   }
 
-  /** Tests whether the sender of a claim knows this very state, and so is of the same cluster. */
-  isKnownTo({ peers }: Claim): boolean {
-    return peers[this.#voter.uid] === this.#check.id;
+  /** Tests whether the sender of a claim is of this cluster, by an id that both know. */
+  isOfSameCluster({ peers }: Claim): boolean {
+    const { uid } = this.#voter;
+    if (uid in peers) return peers[uid] === this.#check.id;
+    const idOf = (peer: Uid) =>
+      this.#state.record.peers[peer] ?? this.#host.peerFiles.recordOf(peer)?.id;
+    return Object.entries(peers).some(([peer, id]) => id === idOf(peer));
   }
 
   /** Handles a query or a report. Throws a `WrongStorageError` if a voter must stop. */
@@ -181,11 +208,13 @@ export class Vouching {
       return conflict;
     }
     if (claim.uid !== from) return this.#check.verify(from, claim); // a wrong address
+    this.#waiting.add(from);
     if (message.isMove) this.#check.recordMove(claim);
     const { uids, instanceNumber } = this.#voter;
     const answer = { storageIds: this.#check.vouchFor(claim), voters: { uids, instanceNumber } };
     this.#host.send(from, { type: 'storage_report', question, ...answer });
     this.askAgain(from);
+    this.#finishIfVouched();
     return null;
   }
 
@@ -232,11 +261,13 @@ export class Vouching {
 
   /** A peer in this directory may have moved here while this server was down. */
   #learnMovesFromFiles(): void {
-    for (const [peer, id] of Object.entries(this.#state.record.peers)) {
-      const peerRecord = this.#host.peerFiles.recordOf(peer);
-      if (peerRecord?.id !== id || !peerRecord.isOriginal) continue;
-      const { saves, moves } = peerRecord;
-      this.#check.recordMove({ uid: peer, id, peers: {}, saves: { [peer]: saves }, moves });
+    const [{ peerFiles }, { uid, uids }] = [this.#host, this.#voter];
+    for (const peer of Object.keys(this.#state.record.peers)) {
+      const record = peerFiles.recordOf(peer);
+      const hasMoved = (record?.moves[peer] ?? 0) > (this.#state.record.moves[peer] ?? 0);
+      if (!record?.isOriginal || !hasMoved) continue;
+      const answer = answerByFiles(peerFiles, uids, peer, { uid, id: null, peers: {}, saves: {} });
+      if (typeof answer !== 'string') this.#check.recordMove(answer.claim);
     }
   }
 
@@ -277,7 +308,7 @@ export class Vouching {
       const conflict = this.#check.verify(from, claim);
       if (conflict !== null) return conflict;
       if (voters && voters.instanceNumber > this.#voters.instanceNumber) this.#laterVoters = voters;
-      if (claim.saves[from]) this.#isFounding = false;
+      if (claim.saves[from] || (voters?.instanceNumber ?? 1) > 1) this.#isFounding = false;
       // A peer that has lost its state may have been the only witness against this copy.
       const hasForgotten = claim.isNew === true && from in this.#state.record.peers;
       if (!hasForgotten) this.#vouched.add(from);
@@ -286,6 +317,7 @@ export class Vouching {
   }
 
   #hearAbsentPeers(): void {
+    if (countMissingUsers(this.#host.peerFiles, this.#voters.uids, this.#waiting) !== 0) return;
     for (const peer of this.waitsFor) {
       const { storageIds } = this.#query;
       const answer = answerByFiles(this.#host.peerFiles, this.#voters.uids, peer, storageIds);
@@ -296,7 +328,7 @@ export class Vouching {
   }
 
   #finishIfVouched(): void {
-    if (this.#mayAskFiles) this.#hearAbsentPeers();
+    if (this.#doubt !== null && this.#mayAskFiles) this.#hearAbsentPeers();
     if (this.#doubt === null || this.#isStopped) return;
     const { uids } = this.#voters;
     const needed = this.#host.isQuorumEnough(this.#doubt) ? quorumOf(uids.length) : uids.length;

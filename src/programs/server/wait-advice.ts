@@ -5,11 +5,13 @@ import { formatList } from '../../trace/printable.ts';
 import type { PlainOptions } from './plain-options.ts';
 
 /** Says for whom a server waits, and why. */
-export function describeWait({ doubt, peers, isAlone }: Wait, { uid }: PlainOptions): string {
-  if (isAlone) {
-    const [servers, quorum] = [peers.length + 1, quorumOf(peers.length + 1)];
-    const others = quorum === 2 ? peers.join(' or ') : `${quorum - 1} of ${formatList(peers)}`;
-    return `${uid} waits for ${others} to start: a quorum is ${quorum} of ${servers} servers`;
+export function describeWait(wait: Wait, { uid, cluster }: PlainOptions): string {
+  const { doubt, peers, missingStarts } = wait;
+  if (missingStarts !== null) {
+    const others =
+      missingStarts === 1 ? peers.join(' or ') : `${missingStarts} of ${formatList(peers)}`;
+    const quorum = `a quorum is ${quorumOf(cluster.size)} of ${cluster.size} servers`;
+    return `${uid} waits for ${others} to start: ${quorum}`;
   }
   const why = doubt === 'new' ? `${uid} has no state yet` : `the files of ${uid} may be a copy`;
   return `${why}, so it asks ${formatList(peers)} to vouch for it before it votes`;
@@ -17,10 +19,10 @@ export function describeWait({ doubt, peers, isAlone }: Wait, { uid }: PlainOpti
 
 /** Returns the advice for a server that has waited for long. It names only its own flags. */
 export function adviceWhileWaiting(
-  { doubt, peers, isAlone }: Wait,
+  { doubt, peers, missingStarts }: Wait,
   options: PlainOptions,
 ): string[] {
-  if (isAlone) return [];
+  if (missingStarts !== null) return [];
   const { uid } = options;
   const names = formatList(peers);
   const start = `${uid} still waits: start ${names}.`;

@@ -422,7 +422,7 @@ export class Machine {
     return claim && this.#world.omitsSaveCounts ? { ...claim, saves: {} } : claim;
   }
 
-  #createVouching(replica: ReplicatedValue, stored: unknown, timers: HeldTimers): Vouching {
+  #createVouching(replica: ReplicatedValue, stored: unknown, onVouched: () => void): Vouching {
     const { uid } = this;
     const world = this.#world;
     const { skippedSaveSteps, omitsSaveCounts } = world;
@@ -456,7 +456,7 @@ export class Machine {
         this.#afterSaves(() => world.carryStorageMessage(uid, to, seq, message));
       },
       isQuorumEnough: () => false,
-      onVouched: () => timers.release(),
+      onVouched,
       onRefused: (error) => {
         throw error;
       },
@@ -581,6 +581,11 @@ export class Machine {
     };
     const timers = new HeldTimers(clock, () => this.isWaiting);
     const storage = { save: (state: ServerState) => this.#save(disk, state) };
+    let stored: ServerState | null = null;
+    const onVouched = () => {
+      if (stored !== null) this.#vouching?.save(storage, stored);
+      timers.release();
+    };
     return {
       clock: {
         now: () => this.clock.now(this.#nowMs),
@@ -598,8 +603,8 @@ export class Machine {
       },
       storage: {
         load: () => {
-          const stored = this.#load(disk);
-          this.#vouching = this.#replica && this.#createVouching(this.#replica, stored, timers);
+          stored = this.#load(disk) as ServerState | null;
+          this.#vouching = this.#replica && this.#createVouching(this.#replica, stored, onVouched);
           return stored;
         },
         save: (state) => {
@@ -607,6 +612,7 @@ export class Machine {
           if (this.#vouching === null)
             storage.save(state); // a layer has replaced `load`
           else this.#vouching.save(storage, state);
+          stored = state;
         },
       },
       trace: (event) => {

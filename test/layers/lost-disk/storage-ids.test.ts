@@ -132,12 +132,19 @@ suite('StorageIdCheck', () => {
     ];
     original.record = b.record;
     original.restart();
-    original.counts.own = 99;
     b.state.update({ moves: { B: 1 } });
     assert.deepEqual([a.receive(b), c.receive(a)], ['counts', 'counts']);
     c.restart();
+    original.counts.own = 99;
     assert.deepEqual([c.receive(original), original.receive(c)], ['drops', 'stops']);
     assert.deepEqual([c.receive(b), b.receive(c)], ['counts', 'counts']);
+  });
+
+  test('records no move to files that lack a save which it has heard of', () => {
+    const [a, b] = [new Server('A'), new Server('B')];
+    const backup = { ...b.check.claim(), moves: { B: 1 } };
+    b.counts.own = 7;
+    assert.deepEqual([a.receive(b), a.receive(b, backup), a.receive(b)], Array(3).fill('counts'));
   });
 
   test('stops a server if a peer has heard of more saves, also through a third server', () => {

@@ -25,6 +25,7 @@ import {
   startProgram,
   temporaryDirectory,
 } from '../../support/processes.ts';
+import { storedData } from '../../support/stored-data.ts';
 
 const MODES = [[], ['--heartbeats'], ['--store'], ['--store', '--members'], ['--leaderless']];
 const isStore = (flags: readonly string[]) => /store|leaderless/.test(flags.join());
@@ -310,6 +311,32 @@ test('the directory that a move has left behind is refused by a peer that was do
   await c.start();
   await b.start().catch(() => {}); // it may stop at once
   await assertStops(b, /C knows that it has run from a later copy|C has seen a later one/);
+});
+
+test('right after an upgrade, a server can do without its file of ids', async (t) => {
+  const cluster = await prepareCluster(t);
+  copyTree(storedData('2.0/plain'), cluster.stateDirectory);
+  await cluster.start();
+  const b = cluster.server('B');
+  await b.waitFor('its ids in its state', () => b.state?.storageIds);
+  await b.kill();
+  unlinkSync(join(cluster.stateDirectory, 'B.ids'));
+  await b.startAsTyped();
+  await cluster.waitFor('the stamp of B', () => cluster.isStamped('B'));
+});
+
+test('a founder that first starts after a change of members serves with a new member', async (t) => {
+  const cluster = await prepareCluster(t, { flags: ['--members'] });
+  const [a, b, c] = cluster.servers as [Server, Server, Server];
+  await Promise.all([a.start(), b.start()]);
+  assertPrints(await client(cluster, 'A', 'old'), /answered by/);
+  const { port } = await joinServer(t, cluster, 'D');
+  assertPrints(await client(cluster, 'A', '--replace', 'B=D'), /^done/);
+  await Promise.all([a.kill(), b.kill()]);
+  await c.start();
+  const newFile = join(cluster.directory, 'new.json');
+  writeClusterFile(newFile, new Map(Object.entries({ A: a.port, C: c.port, D: port })));
+  assertPrints(await client(cluster, 'D', 'new', '--cluster', newFile), /answered by/);
 });
 
 test('after rm state/*.json, the advice has the command that starts over', async (t) => {

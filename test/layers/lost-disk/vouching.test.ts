@@ -29,6 +29,7 @@ class Trio {
   /** The voters in the state of each server that knows of a change. */
   readonly voters = new Map<Uid, { uids: Uid[]; instanceNumber: number }>();
   isQuorumEnough = false;
+  isOutOfDescriptors = false;
   /** The servers whose files lie side by side. */
   sharing = '';
   readonly #running = new Map<Uid, Vouching>();
@@ -69,7 +70,11 @@ class Trio {
         peerFiles: files.viewDirectory(filesOf, UIDS),
         random: () => ++this.#draws / 2 ** 32,
         isJoining: false,
-        saveRecord: (record) => void Object.assign(directory, { record }),
+        saveRecord: (record) => {
+          if (this.isOutOfDescriptors) throw new RangeError('EMFILE');
+          directory.record = record;
+        },
+        isTransient: (error) => error instanceof RangeError,
         send: (to, message) => void this.inFlight.push({ from: uid, to, message }),
         reachable: () => [...this.voters.keys()],
         isQuorumEnough: () => this.isQuorumEnough,
@@ -342,6 +347,14 @@ suite('A move', () => {
   });
 });
 
+test('A renewal of the stamp that fails for a passing reason is repeated', () => {
+  const trio = Trio.founded().wait();
+  trio.isOutOfDescriptors = true;
+  trio.save('B').wait().isOutOfDescriptors = false;
+  const { record, state } = trio.wait().directory('B');
+  assert.equal(record?.saves, state?.saves?.['B']);
+});
+
 suite('A state that goes back alone is refused with all peers down', () => {
   const ENDINGS: Record<string, (trio: Trio) => void> = {
     'a stop': (trio) => trio.save('B').stop('B'),
@@ -396,6 +409,12 @@ suite('In a shared directory', () => {
     trio.vote('B').kill('A').start('C');
     assert.equal(trio.start('B', empty()).summary, 'A is down, B stops: empty, C votes');
     assert.equal(trio.start('B', backup).wait().summary, 'A is down, B stops: old copy, C votes');
+  });
+
+  test('one server that starts from a backup of the directory waits', () => {
+    const trio = Trio.founded('ABC').kill(...UIDS);
+    for (const uid of UIDS) trio.directories.set(uid, copyOf(trio.directory(uid)));
+    assert.equal(trio.start('B').wait().summary, 'A is down, B waits for A C, C is down');
   });
 
   test('a copy waits for a peer that keeps its files elsewhere, or has lost its state', () => {
