@@ -11,6 +11,7 @@ test('readJournalOutline returns the latest counts and ids, and none of the data
   const file = new JournalFile(directory, 'A');
   t.after(() => file.close());
   const outlineAt = (count: number) => ({
+    members: ['A', 'B'],
     instanceNumber: count,
     votesFrom: 1,
     saves: { A: count, 'B 0000000b': count - 1 },
