@@ -287,8 +287,10 @@ export class Vouching {
       this.#askAll(Math.min(2 * intervalMs, MAX_QUERY_INTERVAL_MS));
     });
     this.#askedAgain.clear();
-    for (const peer of new Set([...this.waitsFor, ...this.#host.reachable()])) {
-      if (!this.#hasVouched(peer)) this.#host.send(peer, this.#query);
+    // A peer that has vouched is asked too: it may report that a missing voter has been removed.
+    for (const peer of new Set([...this.#voters.uids, ...this.#host.reachable()])) {
+      if (peer !== this.#voter.uid && !this.#peersWithoutIds.has(peer))
+        this.#host.send(peer, this.#query);
     }
     this.#finishIfVouched();
   }

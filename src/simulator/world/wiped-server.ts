@@ -36,7 +36,7 @@ export function findWitnesses(world: World, uid: Uid, { state, record }: ServerF
     const peerFiles = world.machine(peer).files;
     const id = peerFiles.record?.peers[uid];
     if (peer === uid || id === undefined) return false;
-    if (record === null || record.isNew) return true;
+    if (record?.isNew ?? state === null) return true;
     if (generationOf(id) !== votesFrom) return generationOf(id) > votesFrom;
     return (peerFiles.state?.saves?.[`${uid} ${id}`] ?? 0) > (saves?.[uid] ?? 0);
   });

@@ -305,6 +305,14 @@ suite('A copy', () => {
     assert.equal(trio.summary, 'A is down, B votes, C votes');
   });
 
+  test('it stops waiting for a server that is removed during the wait', () => {
+    const trio = Trio.founded().kill('A');
+    trio.start('B', copyOf(trio.directory('B'))).deliver();
+    trio.voters.set('C', { uids: ['B', 'C'], instanceNumber: 9 });
+    trio.start('C').inFlight.length = 0;
+    assert.equal(trio.wait().summary, 'A is down, B votes, C votes');
+  });
+
   test('a state without its record, or with that of another state, may be one', () => {
     for (const record of [null, Trio.founded().start('A', empty()).directory('A').record]) {
       const trio = Trio.founded().kill('A');
