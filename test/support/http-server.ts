@@ -16,11 +16,12 @@ import type { TestContext } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import type { Uid } from '../../src/composable-paxos.ts';
 import type { Environment } from '../../src/environment.ts';
+import type { Certificate } from '../../src/io/http/certificate.ts';
 import type { ServedReplica } from '../../src/io/http/context.ts';
 import type { TcpTableReader } from '../../src/io/http/dead-connections.ts';
 import { DEFAULT_HTTP_LIMITS, type HttpLimits } from '../../src/io/http/limits.ts';
 import { ROUTES } from '../../src/io/http/routes.ts';
-import { HttpServer, type TlsCredentials } from '../../src/io/http/server.ts';
+import { HttpServer } from '../../src/io/http/server.ts';
 import { freePort, LOOPBACK } from '../../src/io/processes/free-port.ts';
 import { Turns } from '../../src/io/turns.ts';
 import type { ReplicatedValue } from '../../src/replicated-value.ts';
@@ -58,7 +59,7 @@ export interface HttpFixtureOptions {
   readonly uids?: readonly Uid[];
   readonly token?: string | null;
   /** If set, the server speaks HTTPS, which the fixture's own requests do not. */
-  readonly tls?: TlsCredentials | null;
+  readonly tls?: Certificate | null;
   readonly origins?: readonly string[];
   readonly limits?: Partial<HttpLimits>;
   readonly replicaClass?: StoreClass;

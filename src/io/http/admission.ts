@@ -17,6 +17,15 @@ const SPLIT_ROUTES = ROUTES.map((route) => ({ route, parts: route.path.slice(1).
 export const METHODS: readonly string[] = ['GET', 'HEAD', 'PUT', 'POST', 'DELETE', 'OPTIONS'];
 
 /**
+ * Whether a request is a health check that lacks the server's token, which a load balancer often
+ * cannot send. It is admitted, but its response must have nothing but a status.
+ */
+export function isProbe({ method, url, headers }: IncomingMessage, token: string | null): boolean {
+  if (token === null || (headers.authorization ?? '') !== '') return false;
+  return (method === 'GET' || method === 'HEAD') && url === '/health';
+}
+
+/**
  * Authenticates a request by its bearer token. If the server has no token, the request must use a
  * loopback host name, and may come from another site's page only if `origins` lists that site.
  */
@@ -27,6 +36,7 @@ export function authenticateRequest(
   origins: readonly string[],
 ): void {
   checkVersionAndHostHeader(request);
+  if (isProbe(request, token)) return;
   const { authorization = '', host = null } = request.headers;
   if (token === null) {
     checkLoopbackHost(authority ?? host);

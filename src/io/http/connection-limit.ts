@@ -7,7 +7,8 @@
  */
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { createSecureContext, type SecureContextOptions, TLSSocket } from 'node:tls';
+import { TLSSocket } from 'node:tls';
+import type { Certificate } from './certificate.ts';
 import { countFreeDescriptors } from './file-descriptors.ts';
 import { HttpError } from './http-error.ts';
 
@@ -23,8 +24,8 @@ export interface ConnectionLimitOptions {
   readonly maxConnections: number;
   /** How many descriptors stay free for the files and sockets that the process opens later. */
   readonly reservedDescriptors: number;
-  /** The credentials of an HTTPS server. A refusal needs a TLS handshake too. */
-  readonly tls?: SecureContextOptions | null;
+  /** The certificate of an HTTPS server. A refusal needs a TLS handshake too. */
+  readonly tls?: Certificate | null;
   readonly onRefused?: (socket: Socket, reason: string) => void;
 }
 
@@ -45,12 +46,12 @@ export class ConnectionLimit {
     // Clients get at least a quarter of the free descriptors, even if that cuts into the reserve.
     this.max = Math.min(options.maxConnections, Math.max(free - overhead, Math.ceil(free / 4)));
 
-    const secureContext = options.tls && createSecureContext(options.tls);
     // Node's own listener attaches the HTTP parser. A refused connection must not get one.
     const listeners = server.listeners('connection');
     server.removeAllListeners('connection');
     server.on('connection', (socket: Socket) => {
       if (this.#accepted.size >= this.max) {
+        const secureContext = options.tls?.context;
         return this.#refuse(
           secureContext ? new TLSSocket(socket, { isServer: true, secureContext }) : socket,
         );

@@ -15,7 +15,7 @@ export interface HttpLimits {
   readonly headersMs: number;
   /** The timeout for receiving the whole request. */
   readonly requestMs: number;
-  /** The interval at which `headersMs` and `requestMs` are checked. */
+  /** The interval at which `headersMs`, `requestMs` and the certificate's files are checked. */
   readonly lookEveryMs: number;
   /** The time after which a stalled connection is closed, unless a shorter timeout applies. */
   readonly idleMs: number;

@@ -1,13 +1,12 @@
 /** Parses and validates the `--http` flags: address, token, certificate and allowed origins. */
-import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { createSecureContext } from 'node:tls';
+import { printAdvice } from '../cli/advice.ts';
 import { describeError, UsageError } from '../cli/failure.ts';
-import { readText } from '../cli/text-file.ts';
 import { type Address, formatAddress, isLoopback, parseAddress } from '../cluster.ts';
 import { MIN_KEY_BYTES } from '../udp/envelope.ts';
 import { readSecretText } from '../udp/shared-key.ts';
 import type { Protection } from '../udp/udp-messenger.ts';
-import type { HttpOptions, TlsCredentials } from './server.ts';
+import { Certificate, useFile } from './certificate.ts';
+import type { HttpOptions } from './server.ts';
 
 const LOOPBACK = '127.0.0.1';
 
@@ -114,34 +113,10 @@ function readTokenFile(file: string): string {
 }
 
 /** Reads a certificate and its private key. Returns null if neither file is given. */
-function readTlsFiles(certFile?: string, keyFile?: string): TlsCredentials | null {
+function readTlsFiles(certFile?: string, keyFile?: string): Certificate | null {
   if (certFile === undefined && keyFile === undefined) return null;
   if (certFile === undefined || keyFile === undefined) {
     throw new UsageError('--http-cert-file and --http-key-file must be given together');
   }
-  const cert = useFile('certificate', certFile, () => {
-    const text = readText(certFile);
-    if (!text.includes('-----BEGIN CERTIFICATE-----')) {
-      throw new Error('expected a certificate in PEM format');
-    }
-    createSecureContext({ cert: text }); // throws if TLS cannot use it
-    return text;
-  });
-  return useFile('private key', keyFile, () => {
-    const key = readSecretText(keyFile);
-    if (!key.includes('PRIVATE KEY-----') || /^(?:-----BEGIN |Proc-Type: 4,)ENCRYPTED/m.test(key)) {
-      throw new Error('expected a private key in PEM format, without a passphrase');
-    }
-    if (new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) return { cert, key };
-    throw new Error(`it does not belong to the first certificate in ${certFile}`);
-  });
-}
-
-/** Calls `read`, and turns its error into a `UsageError` that names the file. */
-function useFile<Content>(kind: string, file: string, read: () => Content): Content {
-  try {
-    return read();
-  } catch (error) {
-    throw new UsageError(`the ${kind} file ${file} cannot be used: ${describeError(error)}`);
-  }
+  return new Certificate(certFile, keyFile, printAdvice);
 }

@@ -19,8 +19,15 @@ import { describeError, errorCodeOf, Failure } from '../cli/failure.ts';
 import { type Address, formatAddress } from '../cluster.ts';
 import type { Turns } from '../turns.ts';
 import { describeDeniedPort } from '../udp/open-socket.ts';
-import { authenticateRequest, checkRequest, findRoute, formatAllowHeader } from './admission.ts';
+import {
+  authenticateRequest,
+  checkRequest,
+  findRoute,
+  formatAllowHeader,
+  isProbe,
+} from './admission.ts';
 import type { RequestBody } from './body.ts';
+import type { Certificate } from './certificate.ts';
 import { ConnectionLimit } from './connection-limit.ts';
 import { Connections, type Exchange } from './connections.ts';
 import type { HttpResponse, RequestContext, ServedReplica } from './context.ts';
@@ -35,18 +42,12 @@ import { parseTarget, type RequestTarget } from './target.ts';
 import { UnreadDatagrams } from './unread-datagrams.ts';
 import { Watchers } from './watchers.ts';
 
-/** A certificate, with any intermediate ones, and its private key. Both are in PEM format. */
-export interface TlsCredentials {
-  readonly cert: string;
-  readonly key: string;
-}
-
 export interface HttpOptions {
   readonly address: Address;
   /** The bearer token that every client must send; null if none is required. */
   readonly token: string | null;
-  /** The credentials for HTTPS; null for plain HTTP. */
-  readonly tls: TlsCredentials | null;
+  /** The certificate for HTTPS; null for plain HTTP. */
+  readonly tls: Certificate | null;
   /** The origins, like `https://app.example`, whose pages may send requests (CORS). */
   readonly origins?: readonly string[];
 }
@@ -77,6 +78,7 @@ export class HttpServer {
   readonly #responseCounts = new Map<string, number>();
   readonly #requestTimes = new Map<string, Histogram>();
   #rejectedCount = 0;
+  #certificateTimer: NodeJS.Timeout | undefined;
 
   private constructor(
     options: HttpOptions,
@@ -158,6 +160,7 @@ export class HttpServer {
 
   /** Closes all connections immediately. */
   close(): void {
+    clearInterval(this.#certificateTimer);
     this.#watchers.close();
     this.#http.close();
     this.#connectionLimit.destroyAll();
@@ -184,9 +187,16 @@ export class HttpServer {
     return server;
   }
 
-  #createHttpsServer(options: ServerOptions, tls: TlsCredentials): NodeServer {
+  #createHttpsServer(options: ServerOptions, certificate: Certificate): NodeServer {
     const handshakeTimeout = this.#limits.headersMs;
-    const server = createHttpsServer({ ...options, ...tls, handshakeTimeout });
+    const server = createHttpsServer({ ...options, ...certificate.credentials, handshakeTimeout });
+    const refresh = () => {
+      if (certificate.refresh(Date.now())) server.setSecureContext(certificate.credentials);
+    };
+    server.once('listening', () => {
+      refresh();
+      this.#certificateTimer = setInterval(refresh, this.#limits.lookEveryMs);
+    });
     // Node passes a failed handshake on as a malformed request, whose response could never be sent.
     server.removeAllListeners('tlsClientError');
     server.on('tlsClientError', (error, socket) => {
@@ -246,7 +256,9 @@ export class HttpServer {
       isLastRequest || (result instanceof HttpError && result.closesConnection);
     if (closesConnection) this.#connections.dropLaterRequests(request.socket);
     this.#countResponse(request.method ?? '', metricLabels.route, result.status, startMs);
-    this.#send(response, result, closesConnection);
+    const isStatusOnly = isProbe(request, this.#options.token);
+    const shown = isStatusOnly ? { status: result.status, headers: {}, body: '' } : result;
+    this.#send(response, shown, closesConnection);
   }
 
   /** Checks a request and runs its route. Sets `metricLabels.route`, for the metrics. */

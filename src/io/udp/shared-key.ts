@@ -71,15 +71,15 @@ function readKey(source: string, read: () => Uint8Array): KeyObject {
  * `Error` unless it is a small regular file that is private to its owner.
  */
 export function readSecretFile(file: string): Buffer {
-  checkFile(file);
+  checkFile(file, MAX_KEY_FILE_BYTES);
   const bytes = readFileSync(file);
   if (bytes.at(-1) !== LINE_FEED) return bytes;
   return bytes.subarray(0, bytes.at(-2) === CARRIAGE_RETURN ? -2 : -1);
 }
 
 /** Like `readSecretFile`, but decodes the file as text and trims whitespace. */
-export function readSecretText(file: string): string {
-  checkFile(file);
+export function readSecretText(file: string, maxBytes = MAX_KEY_FILE_BYTES): string {
+  checkFile(file, maxBytes);
   return readText(file).trim();
 }
 
@@ -87,11 +87,11 @@ export function readSecretText(file: string): string {
  * Throws an `Error` unless this is a small regular file that is private to its owner. The caller
  * puts the file's name before the message.
  */
-function checkFile(file: string): void {
+function checkFile(file: string, maxBytes: number): void {
   const stats = statSync(file);
   if (!stats.isFile()) throw new Error('it is not a regular file');
-  if (stats.size > MAX_KEY_FILE_BYTES) {
-    throw new Error(`it has ${stats.size} bytes, but the maximum is ${MAX_KEY_FILE_BYTES}`);
+  if (stats.size > maxBytes) {
+    throw new Error(`it has ${stats.size} bytes, but the maximum is ${maxBytes}`);
   }
   // Windows uses access control lists instead of mode bits.
   const isPrivate =

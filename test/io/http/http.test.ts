@@ -690,10 +690,10 @@ suite('HTTP access control', () => {
     'sec-fetch-site': 'cross-site',
   };
 
-  test('requires a configured token on every route, and then accepts any Host', async (t) => {
+  test('requires a configured token, and then accepts any Host', async (t) => {
     const server = await startHttpFixture(t, { token });
     for (const authorization of ['', `Bearer ${token}x`, 'Bearer', `Basic ${token}`]) {
-      const { status, headers } = await server.request('GET', '/health', { authorization });
+      const { status, headers } = await server.request('GET', '/status', { authorization });
       const error = authorization === '' ? '' : ', error="invalid_token"';
       assert.equal(headers['www-authenticate'], `Bearer realm="paxos"${error}`);
       assert.equal(status, 401);
@@ -708,6 +708,24 @@ suite('HTTP access control', () => {
     );
     assert.ok(server.rejects.some((reason) => /^HTTP: a token is needed/.test(reason)));
     assert.ok(!JSON.stringify(server.events).includes(token));
+  });
+
+  test('answers /health without the token, with nothing but the status', async (t) => {
+    for (const [status, options] of [
+      [200, {}],
+      [503, { isClosed: true }],
+    ] as const) {
+      const server = await startHttpFixture(t, { token, ...options });
+      for (const method of ['GET', 'HEAD']) {
+        const answer = await server.request(method, '/health', { host: 'a.example' });
+        assert.deepEqual([answer.status, answer.headers['content-length']], [status, '0']);
+      }
+      await server.assertExchanges(
+        ['GET /health', validAuth, new RegExp(`^${status} {`)],
+        ['GET /health', { authorization: 'Bearer wrong' }, 401],
+        ['GET /health/../status', 401],
+      );
+    }
   });
 
   test('accepts only a loopback Host header if no token is set', async (t) => {

@@ -127,7 +127,16 @@ test('a private key that other users can read is refused', NEEDS_FILE_MODES, (t)
   const key = flagWithFile(t, '--http-key-file', TEST_TLS.key);
   const read = () => readHttpOptions('--http', '8001', ...cert, ...key);
   chmodSync(cert[1], 0o644);
-  assert.equal(read()?.tls?.cert, TEST_TLS.cert);
+  assert.equal(read()?.tls?.credentials.cert, TEST_TLS.cert);
   chmodSync(key[1], 0o644);
   assert.throws(read, { exitCode: 2, message: / `chmod 600 / });
+});
+
+test('one long file with the key and its chain, in either order, serves for both flags', (t) => {
+  const chain = TEST_TLS.cert.repeat(20);
+  for (const pem of [TEST_TLS.key + chain, chain + TEST_TLS.key]) {
+    const [flag, file] = flagWithFile(t, '--http-cert-file', pem);
+    const options = readHttpOptions('--http', '8001', flag, file, '--http-key-file', file);
+    assert.equal(options?.tls?.credentials.cert, pem);
+  }
 });
