@@ -3,7 +3,8 @@
  * own, which is never broken. Within a sentence, put a command in backticks to keep it on one row.
  */
 import { printable } from '../../trace/printable.ts';
-import { proseColumns, WORD_OR_CODE, wrap } from '../../trace/wrap-columns.ts';
+import { proseColumns, wrap } from '../../trace/wrap-columns.ts';
+import { wordOrPath } from './whole-paths.ts';
 
 /** Shows where the next paragraph begins, without the cost of an empty row. */
 const HANGING_INDENT = '  ';
@@ -13,8 +14,8 @@ const HANGING_INDENT = '  ';
  * list, and stays as it is.
  */
 export function wrapAdvice(paragraph: string, columns: number): string[] {
-  if (paragraph.startsWith(' ')) return [paragraph];
-  return wrap(paragraph, columns, { indent: HANGING_INDENT, part: WORD_OR_CODE });
+  if (paragraph.startsWith(' ') || columns === Number.POSITIVE_INFINITY) return [paragraph];
+  return wrap(paragraph, columns, { indent: HANGING_INDENT, part: wordOrPath() });
 }
 
 /** Prints paragraphs and indented commands on stderr. Escapes any control characters. */

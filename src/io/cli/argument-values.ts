@@ -6,6 +6,7 @@ import type { Command } from 'commander';
 import { printAdvice } from './advice.ts';
 import { UsageError } from './failure.ts';
 import { resolveInputPath } from './invocation.ts';
+import { keepWhole } from './whole-paths.ts';
 
 /**
  * Matches a leading `~`, `$HOME`, `${HOME}` or `%USERPROFILE%`. These can reach the program
@@ -22,6 +23,7 @@ const HOME_OF_USER = /^~[\w.-]+[/\\]/;
  */
 export function expandPath(input: string): string {
   const path = input.trim();
+  keepWhole(path);
   const expanded = HOME.test(path) ? join(homedir(), path.replace(HOME, '')) : path;
   if (expanded === input && !HOME_OF_USER.test(path)) return input;
   const quoted = JSON.stringify(input);
@@ -46,6 +48,7 @@ export function locatePath(input: string): string {
   const { INIT_CWD, npm_package_json } = process.env;
   const isRunByNpm = INIT_CWD !== undefined && npm_package_json !== undefined && path !== '-';
   if (!isRunByNpm || dirname(npm_package_json) !== process.cwd() || isAbsolute(path)) return path;
+  keepWhole(INIT_CWD);
   const fromCaller = relative('', join(INIT_CWD, path));
   return existsSync(fromCaller) || !existsSync(path) ? fromCaller : path;
 }

@@ -1,8 +1,9 @@
 /** Prints a verdict or a report, and wraps it if it goes to a terminal. */
 
 import { printable } from '../../trace/printable.ts';
-import { proseColumns, WORD_OR_CODE, wrap } from '../../trace/wrap-columns.ts';
+import { proseColumns, wrap } from '../../trace/wrap-columns.ts';
 import { wrapAdvice } from './advice.ts';
+import { wordOrPath } from './whole-paths.ts';
 
 /** Matches a line that stays whole: a command, a stack frame, or a quotation of a server. */
 const VERBATIM = /^ {4}|^recorded: |^ in both: /;
@@ -11,10 +12,11 @@ const MARGIN = /^ *(?:(?:[✗✓]|--?) )?/;
 
 /** Returns the rows of these lines. To keep a line whole, indent it by four or more. */
 export function wrapProse(lines: readonly string[], columns: number): string[] {
+  const part = wordOrPath();
   return lines.map(printable).flatMap((line) => {
     if (VERBATIM.test(line)) return [line];
     const [margin = ''] = MARGIN.exec(line) ?? [];
-    return wrap(line, columns, { indent: ' '.repeat(margin.length), part: WORD_OR_CODE });
+    return wrap(line, columns, { indent: ' '.repeat(margin.length), part });
   });
 }
 

@@ -117,6 +117,11 @@ function describeParseError(command: Command, { code, message }: CommanderError)
   const reason = message.replace(/^error: |\.$/g, '').replaceAll('\n', ' ');
   const missing = code === 'commander.missingArgument' ? operands[command.args.length] : undefined;
   if (missing?.description) return `${reason} (${missing.description})`;
+  // Any text can be a value. With a suggestion, commander has found a likelier explanation.
+  const takesValue = operands.some((operand) => operand.name() === 'value');
+  if (takesValue && code === 'commander.unknownOption' && !message.includes('\n')) {
+    return `${shorten(reason, MAX_REASON_COLUMNS)}: if this is the value, put it last, after --`;
+  }
   return shorten(reason, MAX_REASON_COLUMNS);
 }
 
@@ -131,6 +136,8 @@ function formatHelpHint(command: Command): string {
 
 /** Matches the start of a list's item: its number, or its term and the gap after it. */
 const TERM = /^ +\d+\. |^ *\S.*? {2,}/;
+/** Matches a word, or a command that follows a colon and ends the line. */
+const WORD_OR_COMMAND = /(?<=:) (?:node|npm|npx) .*|\s*(?:"[^"]{0,40}"|\S)+/g;
 /** A longer term does not widen its list. */
 const MAX_TERM_COLUMNS = 29;
 /** A description that has less room beside its term goes below it. */
@@ -153,7 +160,9 @@ export function wrapHelp(line: string, columns: number): string[] {
   if (columns === Number.POSITIVE_INFINITY) return wrapHelp(line, DEFAULT_COLUMNS);
   if (line.length <= columns) return [line];
   const [term] = TERM.exec(line) ?? [];
-  if (term === undefined) return line.startsWith(' ') ? [line] : wrap(line, columns);
+  if (term === undefined) {
+    return line.startsWith(' ') ? [line] : wrap(line, columns, { part: WORD_OR_COMMAND });
+  }
   const description = line.slice(term.length);
   const room = columns - term.length;
   if (room < MIN_DESCRIPTION_COLUMNS) {

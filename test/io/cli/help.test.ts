@@ -8,6 +8,11 @@ test('wrapHelp wraps a paragraph, and keeps an indented example whole', () => {
   assert.deepEqual(wrapHelp('  npm run demo', 9), ['  npm run demo']);
 });
 
+test('wrapHelp keeps a command after a colon whole', () => {
+  const command = 'node --import tsx server.ts A --master';
+  assert.deepEqual(wrapHelp(`Example: ${command}`, 30), ['Example:', command]);
+});
+
 test('wrapHelp continues a description in its own column, or below a long term', () => {
   assert.deepEqual(wrapHelp('  --seed <N>  the seed of the random sample', 36), [
     '  --seed <N>  the seed of the random',
