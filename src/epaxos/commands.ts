@@ -73,10 +73,7 @@ export function Commands<TBase extends Constructor<Compaction>>(Base: TBase) {
     /** The moving average of the time that starting an instance takes, including the save. */
     #averageProposalMs = 0;
     #batchTimer: Timer | null = null;
-    /**
-     * The barrier that was proposed to shorten dependency lists. No command is proposed until it
-     * has been executed.
-     */
+    /** The barrier of `waitForBarrier`. No command is proposed until it has been executed. */
     #blockingBarrier: Command | null = null;
     #applyResult = NOTHING_APPLIED;
     #isRunning = false;
@@ -279,11 +276,13 @@ export function Commands<TBase extends Constructor<Compaction>>(Base: TBase) {
       this.onTooManyDependencies();
     }
 
-    /**
-     * Proposes a barrier, unless this server already has one in flight. Once the barrier is
-     * executed, the command can list it in place of all those dependencies.
-     */
+    /** Once a barrier is executed, the command can list it in place of all those dependencies. */
     protected override onTooManyDependencies(): void {
+      this.waitForBarrier();
+    }
+
+    /** Holds the queue until a barrier is executed. Proposes one, unless one is in flight. */
+    protected waitForBarrier(): void {
       const findBarrierInFlight = () => [...this.#inFlight.values()].find(isBarrier) ?? null;
       if (findBarrierInFlight() === null) this.proposeBarrier();
       this.#blockingBarrier = findBarrierInFlight();

@@ -11,6 +11,7 @@ import { Laggards } from './catch-up.ts';
 import { Commands } from './commands.ts';
 import { Compaction } from './compaction.ts';
 import { Leaderless } from './leaderless.ts';
+import { MemoryShares } from './memory-shares.ts';
 import { Reads } from './reads.ts';
 import { Recovery } from './recovery.ts';
 import { Status } from './status.ts';
@@ -27,10 +28,13 @@ const WithCommandQueue = Commands(Laggards(Compaction(Recovery(Leaderless))));
  */
 const WithStore = WriteOrder(
   Store(ClientAnswers(Batches(WithCommandQueue as unknown as Constructor<UpdateQueue & Log>))),
-) as unknown as Constructor<Store & Commands & Recovery>;
+) as unknown as Constructor<Store & Batches & Commands & Recovery>;
 
-/** The replica of `--leaderless`. It adds linearizable reads, status reports and lock expiry. */
-export class LeaderlessReplica extends LockExpiry(Status(Reads(WithStore))) {}
+/**
+ * The replica of `--leaderless`. It adds the memory limit, linearizable reads, status reports and
+ * lock expiry.
+ */
+export class LeaderlessReplica extends LockExpiry(Status(Reads(MemoryShares(WithStore)))) {}
 
 /** The replica of `--thrifty`. It sends a request to only as many servers as a quorum needs. */
 export class ThriftyReplica extends Thrifty(LeaderlessReplica) {}

@@ -21,6 +21,10 @@ const REFUSAL_MESSAGES: { readonly [Type in ClientMessage['type']]?: string } = 
   members: FIXED_MEMBERS_MESSAGE,
   change: FIXED_MEMBERS_MESSAGE,
 };
+/** A server does not know which commands will precede its own: see `store/create-only.ts`. */
+const NO_CREATE_ONLY_MESSAGE =
+  'isCreateOnly is not supported with --leaderless: omit it, and give each client an owner name ' +
+  'of its own';
 
 /** What a request did. */
 export interface Effect {
@@ -79,7 +83,8 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
     }
 
     override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
-      const why = REFUSAL_MESSAGES[message.type];
+      const isCreateOnly = message.type === 'request' && message.isCreateOnly;
+      const why = isCreateOnly ? NO_CREATE_ONLY_MESSAGE : REFUSAL_MESSAGES[message.type];
       if (why === undefined || !('requestId' in message)) {
         return super.receiveFromClient(client, message);
       }

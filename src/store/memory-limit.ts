@@ -9,6 +9,7 @@ import type { StateMachine } from './machine/state-machine.ts';
 import { isBatch } from './messages/links.ts';
 import type { ParsedLine, ParsedValue, ParsedValues } from './parsed-values.ts';
 
+export const FULL_ADVICE = 'delete keys, or give all servers a larger --max-old-space-size';
 const MEMORY_RESERVED_MESSAGE =
   'the free memory of the store is reserved for waiting commands: try again';
 
@@ -30,8 +31,7 @@ export class MemoryLimit {
   /** The reason to refuse a command that does not fit. */
   get fullMessage(): string {
     const usage = formatUsage(this.usedBytes, this.allowedBytes);
-    const remedy = 'delete keys, or give all servers a larger --max-old-space-size';
-    return `the store is full: it uses ${usage}: ${remedy}`;
+    return `the store is full: it uses ${usage}: ${FULL_ADVICE}`;
   }
 
   /** Returns whether there is room for this value, if it is applied next. */

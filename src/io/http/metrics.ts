@@ -48,7 +48,7 @@ export function formatMetrics(
     ],
     ['paxos_waiting', 'Values and reads that wait for an instance.', waiting],
     ['paxos_store_used_bytes', 'Estimated memory of the keys and values.', usedBytes],
-    ['paxos_store_allowed_bytes', 'The usage at which the store is full.', allowedBytes],
+    ['paxos_store_allowed_bytes', 'The memory limit of the keys and values.', allowedBytes],
     ['paxos_uptime_seconds', 'Seconds since this server started.', uptimeMs / 1_000],
     ['paxos_http_connections', 'Open connections.', connections],
     ['paxos_http_watchers', 'Open watch streams.', watchers],

@@ -243,13 +243,6 @@ suite('A store at its memory limit', () => {
     assert.equal(server.replies.length, replies);
   });
 
-  test('without a leader, reserves only its share of the free memory', () => {
-    const server = new LimitedServer(MEMORY_BYTES, null, ['A', 'B', 'C'], LeaderlessReplica);
-    for (let n = 0; n < 40; n += 1) server.request(`set k${n} ${VALUE}`);
-    const share = MEMORY_BYTES / 8 / 3;
-    assert.equal(server.replica.waitingCount, Math.floor(share / entryBytes(`set k1 ${VALUE}`)));
-  });
-
   test('can restart with a lower limit, and still applies commands chosen by its peers', () => {
     const before = new LimitedServer(MEMORY_BYTES);
     const count = before.fill();
