@@ -15,20 +15,32 @@
  * A *barrier* is a command that interferes with all others. It changes nothing, but every command
  * known so far comes before it, and every new one comes after it. So all servers have the same
  * state when they execute a barrier. That is why snapshots and reads of all keys happen at
- * barriers.
+ * barriers. The command `floor` is ordered like a barrier, because it raises the versions of all
+ * keys (see `store/machine/numbering.ts`).
  *
  * For each conflict key, `ConflictIndex` tracks the instances that the next command must depend on.
  * Of the executed instances, the last one is enough: it comes after all earlier ones.
  */
 
-import { type LinkId, parseRequestId } from '../chain.ts';
-import { commandConflictKeys } from '../store/machine/commands.ts';
+import { isUpdate, type LinkId, parseRequestId } from '../chain.ts';
+import { commandConflictKeys, parseFloor } from '../store/machine/commands.ts';
 import { unbatchLink } from '../store/messages/links.ts';
 import { type Command, isBarrier } from './links.ts';
 
 /** Creates a barrier. */
 export function createBarrier(id: LinkId): Command {
   return { read: null, id };
+}
+
+/** Whether a command is a barrier, or is ordered like one. */
+export function interferesWithAll(command: Command | null): boolean {
+  return command !== null && (isBarrier(command) || floorOf(command) > 0);
+}
+
+/** Returns the highest floor that a command or a batch sets; 0 if it sets none. */
+function floorOf(command: Command): number {
+  const updates = unbatchLink(command).filter(isUpdate);
+  return updates.reduce((floor, { update }) => Math.max(floor, parseFloor(update)), 0);
 }
 
 /** Returns the conflict keys of a command or a batch of commands. Do not pass a barrier. */
@@ -72,6 +84,11 @@ export class ConflictIndex {
     return this.#lastBarrier;
   }
 
+  /** The highest version of any executed command. */
+  get highestVersion(): number {
+    return this.#highestVersion;
+  }
+
   /** Resets the executed history to this barrier, after executing it or installing its snapshot. */
   resetToBarrier(barrier: LastBarrier): void {
     this.#lastBarrier = barrier;
@@ -81,7 +98,7 @@ export class ConflictIndex {
 
   /** Registers a command that may commit in this instance, so that new commands depend on it. */
   addUnexecuted(instanceNumber: number, command: Command): void {
-    if (isBarrier(command)) {
+    if (interferesWithAll(command)) {
       this.#unexecutedBarriers.add(instanceNumber);
       return;
     }
@@ -115,6 +132,12 @@ export class ConflictIndex {
     if (isBarrier(command)) {
       this.resetToBarrier({ number: instanceNumber, version: this.#highestVersion });
       return this.#highestVersion + 1;
+    }
+    const floor = floorOf(command);
+    if (floor > 0) {
+      const version = Math.max(floor, this.#highestVersion + 1);
+      this.resetToBarrier({ number: instanceNumber, version });
+      return version;
     }
     const keys = [...conflictKeysOf(command)];
     const version = 1 + Math.max(...keys.map((key) => this.#lastExecutedFor(key).version));

@@ -37,14 +37,13 @@ import { IMPLAUSIBLE_PREFIX } from '../validation/plausibility.ts';
 import { EPAXOS_EVENT, reportOf, type SlowPathReason } from './events.ts';
 import { type LeaderlessInstance, NEXT_STEP, type PreAcceptVerdict } from './instance.ts';
 import { Instances } from './instances.ts';
-import { ConflictIndex, conflictKeysOf } from './interference.ts';
+import { ConflictIndex, conflictKeysOf, interferesWithAll } from './interference.ts';
 import {
   type Command,
   commandOf,
   createEpaxosLink,
   createNoOp,
   type EpaxosLink,
-  isBarrier,
   isNoOp,
   sortedUnique,
 } from './links.ts';
@@ -308,7 +307,7 @@ export class Leaderless extends Instances {
 
   /** Returns the command's dependencies, as far as this server knows them. */
   protected computeDependencies(instanceNumber: number, command: Command): readonly number[] {
-    if (!isBarrier(command))
+    if (!interferesWithAll(command))
       return sortedUnique(this.conflictIndex.dependenciesFor(conflictKeysOf(command)));
     // A barrier is ordered against all commands, so it depends on every known instance but itself.
     // Each owner's highest instance implies all its earlier ones: see `#dependenciesOf`.
@@ -443,7 +442,7 @@ export class Leaderless extends Instances {
     for (const number of dependencies) {
       if (!this.executedInstances.has(number)) this.getOrCreateInstance(number);
     }
-    const node = graphNode(dependencies, isBarrier(commandOf(link)));
+    const node = graphNode(dependencies, interferesWithAll(commandOf(link)));
     for (const ready of this.#order.add(instanceNumber, node)) this.#readyComponents.push(ready);
   }
 
@@ -468,7 +467,7 @@ export class Leaderless extends Instances {
    * of its owner up to that number.
    */
   *#dependenciesOf(number: number, link: EpaxosLink): Generator<number> {
-    if (!isBarrier(commandOf(link))) return yield* link.after;
+    if (!interferesWithAll(commandOf(link))) return yield* link.after;
     for (const last of link.after) {
       const step = this.uids.length;
       // The owner of `last` has every `step`-th instance. Start at the first unexecuted one.

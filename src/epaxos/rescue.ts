@@ -19,7 +19,7 @@ import { compareProposalIds, quorumOf, type Uid } from '../composable-paxos.ts';
 import { checkOneCluster, NO_QUORUM, offlineEnvironment, toSetCommands } from '../store/rescue.ts';
 import { isRecord } from '../validation/shapes.ts';
 import type { InstancePages, InstanceState } from './instance.ts';
-import { conflictKeysOf } from './interference.ts';
+import { conflictKeysOf, interferesWithAll } from './interference.ts';
 import {
   type Command,
   commandOf,
@@ -64,6 +64,11 @@ class RescuedServer extends LeaderlessReplica {
   /** The `set` commands that recreate all keys. */
   get commands(): Iterable<string> {
     return toSetCommands(this.captureStatePieces());
+  }
+
+  /** No fencing token or version in this state is higher. */
+  get highestNumber(): number {
+    return this.conflictIndex.highestVersion;
   }
 
   /** A measure of how many instances this server has executed, for comparing servers. */
@@ -135,7 +140,7 @@ class RescuedServer extends LeaderlessReplica {
     const keys = [...conflictKeysOf(command)];
     const after = this.#weakGuesses.get(number);
     if (after !== undefined && !keys.every((key) => this.#coversLastWrite(after, key))) return;
-    if (isBarrier(command)) this.#barrierVersions.set(number, version);
+    if (interferesWithAll(command)) this.#barrierVersions.set(number, version);
     // A barrier that is a weak guess must take no snapshot, which would stand for all writes.
     if (isBarrier(command) && after !== undefined) return;
     for (const key of keys) this.#lastWrites.set(key, { number, version });
@@ -203,7 +208,7 @@ export function rescueLeaderlessKeys(states: readonly unknown[]) {
   newest.learnCommits(disks);
   const keysInDoubt = newest.unexecutedKeys(disks);
   newest.commitGuesses(disks);
-  const { uid, uids, commands } = newest;
+  const { uid, uids, commands, highestNumber } = newest;
   const lostUids = uids.filter((member) => !disks.some((server) => server.uid === member)).sort();
   const isQuorum = uids.length - lostUids.length >= quorumOf(uids.length);
   return {
@@ -215,6 +220,8 @@ export function rescueLeaderlessKeys(states: readonly unknown[]) {
     keysInDoubt,
     /** The `set` commands that recreate the keys. */
     commands,
+    /** No fencing token or version in these states is higher. */
+    highestNumber,
   };
 }
 

@@ -22,6 +22,7 @@ import type { ServerState } from '../state.ts';
 import { isRecord } from '../validation/shapes.ts';
 import { firstInstanceAfterRestore } from './log/first-instance.ts';
 import { combineDigests, SnapshotWriter } from './log/snapshot.ts';
+import type { KeyValue } from './machine/key-value.ts';
 import { toSetCommand } from './machine/keys.ts';
 import type { MemberChanges } from './members/member-changes.ts';
 import { MembersReplica, MembersStoreReplica } from './replicas.ts';
@@ -47,6 +48,11 @@ function Offline<TBase extends Constructor<MemberChanges>>(Base: TBase) {
     /** The chain state that the new servers start with. */
     get inheritedChain(): ChainState {
       return withoutServers(this.chain);
+    }
+
+    /** No fencing token or version in this state is higher. */
+    get highestNumber(): number {
+      return this.instanceNumber;
     }
 
     /** Returns the instance at which the new cluster starts, if it is built at this time. */
@@ -80,11 +86,16 @@ class OfflineStoreServer extends Offline(MembersStoreReplica) {
     return toSetCommands(this.captureStatePieces());
   }
 
+  override get highestNumber(): number {
+    return (this.stateMachine as KeyValue).numbering.numberOf(this.instanceNumber);
+  }
+
   override firstInstanceAt(wallNowMs: number): number {
     return firstInstanceAfterRestore(wallNowMs, this.instanceNumber);
   }
 
   override savedDataFor(chain: ChainState, instanceNumber: number): unknown {
+    (this.stateMachine as KeyValue).numbering.jump(this.instanceNumber, instanceNumber);
     const digest = combineDigests(digestOf(chain), this.stateDigest);
     const source = { head: { instanceNumber, chain, digest }, pieces: this.captureStatePieces() };
     const snapshot = new SnapshotWriter(source, this.partLength).write(Number.POSITIVE_INFINITY);
@@ -180,6 +191,11 @@ export class RecoveredCluster {
   /** The `set` commands that recreate all keys. Throws if this cluster is not a store. */
   get commands(): Iterable<string> {
     return this.#newest.commands;
+  }
+
+  /** No fencing token or version in these states is higher. */
+  get highestNumber(): number {
+    return this.#newest.highestNumber;
   }
 
   /**

@@ -13,7 +13,7 @@ import { parseGroupText } from './groups.ts';
 import { formatLength, type Hiders, hideValues, VALUE_HIDERS } from './hidden-values.ts';
 
 /** The placeholders in a command's syntax that stand for no value. All others are hidden. */
-const SHOWN_PLACEHOLDER = /^(?:.*KEY|NAME|OWNER|TOKEN|SINCE|MS)$/;
+const SHOWN_PLACEHOLDER = /^(?:.*KEY|NAME|OWNER|TOKEN|SINCE|MS|FLOOR)$/;
 /** Replaces the reason for refusing an invalid line, which may quote the line. */
 const INVALID_LINE = 'invalid input';
 

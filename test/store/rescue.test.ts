@@ -15,6 +15,10 @@ import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
 import { PlainReplica } from '../../src/simulator/world/replicas.ts';
 import { World } from '../../src/simulator/world/world.ts';
 import { type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
+import {
+  firstInstanceAfterRestore,
+  formatFloorCommand,
+} from '../../src/store/log/first-instance.ts';
 import { StoreReplica } from '../../src/store/replicas.ts';
 import { RecoveredCluster } from '../../src/store/rescue.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
@@ -216,6 +220,29 @@ test('rescue merges the keys from several EPaxos disks', () => {
   assert.deepEqual([halves.length, keys(...halves)], [2, ['set a 1', 'set b 1']]);
 });
 
+suite('A store that has a floor', () => {
+  const clockNumber = firstInstanceAfterRestore(NOW_MS, 0);
+  const recover = (floor: number) =>
+    new RecoveredCluster([savedStateOf('A', [`floor ${floor}`, 'set a 1'])]);
+
+  test("exports the clock's number as its floor, unless it has passed that", () => {
+    const floors = [1_000, 2 * clockNumber].map((floor) =>
+      formatFloorCommand(NOW_MS, recover(floor).highestNumber),
+    );
+    assert.deepEqual(floors, [`floor ${clockNumber}`, `floor ${2 * clockNumber + 3}`]);
+  });
+
+  test('is restored with instance numbers as versions, unless those would be too low', () => {
+    const entries = [1_000, 2 * clockNumber].map((floor) => {
+      const server = startServer(recover(floor).stateFor('A2', ['A2'], NOW_MS));
+      server.replica.submit('set a 2');
+      server.wait(10);
+      return read(server, 'entry a');
+    });
+    assert.deepEqual(entries, [`${clockNumber} 2`, `${3 * clockNumber - 1} 2`]);
+  });
+});
+
 test('npm run rescue prints the keys, or writes the states of a new cluster', async (t) => {
   const directory = temporaryDirectory(t);
   new JournalFile(join(directory, 'old'), 'A').save(
@@ -225,9 +252,10 @@ test('npm run rescue prints the keys, or writes the states of a new cluster', as
     run('src/programs/rescue/rescue.ts', join(directory, 'old'), '--accept-loss', ...args);
   const keys = await rescue('--export');
   assert.deepEqual(
-    [keys.code, keys.stdout.split('\n').sort()],
+    [keys.code, keys.stdout.split('\n').slice(1).sort()],
     [0, ['', String.raw`set "a b" "x\ny"`, 'set color "dark blue"']],
   );
+  assert.match(keys.stdout, /^floor [0-9]{14}\n/);
   const cluster = join(directory, 'new.json');
   writeFileSync(cluster, '{"A2":"127.0.0.1:1","D":"127.0.0.1:2"}');
   const targetArgs = ['--to', cluster, '--state-dir', join(directory, 'new')];
@@ -278,7 +306,7 @@ test('npm run rescue writes nothing without a quorum, or if states differ', asyn
   }
   assert.ok(!existsSync(join(directory, 'new')));
   const { code, stdout } = await rescue(a, b, '--export');
-  assert.deepEqual([code, stdout], [0, 'set a 1\n']);
+  assert.deepEqual([code, stdout.replace(/^floor .*\n/, '')], [0, 'set a 1\n']);
 });
 
 test('npm run rescue restores a backup of JSON files, and refuses a damaged one', async (t) => {
@@ -320,6 +348,9 @@ test(
     const args = [directory, '--export', '--accept-loss'];
     const { stdout } = await startInTerminal(t, 'src/programs/rescue/rescue.ts', args).end();
     assert.ok(stdout.includes(String.raw`set "a\u009b" "\u001b[2J"`), JSON.stringify(stdout));
-    assert.equal((await run('src/programs/rescue/rescue.ts', ...args)).stdout, `${command}\n`);
+    assert.equal(
+      (await run('src/programs/rescue/rescue.ts', ...args)).stdout.split('\n')[1],
+      command,
+    );
   },
 );

@@ -19,7 +19,7 @@ import {
 import type { HttpResponse, RequestContext } from './context.ts';
 import { createLock } from './create-lock.ts';
 import { HttpError } from './http-error.ts';
-import { jsonResponse, queryStore, submitCommand } from './store-requests.ts';
+import { jsonResponse, queryStore, submitCommand, wasLockAcquired } from './store-requests.ts';
 import { checkIfMatch, isNotModified, MUST_NOT_EXIST, parsePrecondition } from './target.ts';
 
 /** Responds with the holder of a lock and its token. */
@@ -69,7 +69,7 @@ export async function postLock(context: RequestContext): Promise<HttpResponse> {
     since: instanceNumber, // the instance in which the lock was acquired or last renewed
     requestId,
   };
-  const isNewAcquisition = token === instanceNumber;
+  const isNewAcquisition = await wasLockAcquired(context.replica, instanceNumber, key, token);
   return jsonResponse(body, isNewAcquisition ? 201 : 200, { etag: `"${token}"` });
 }
 

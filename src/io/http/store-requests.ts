@@ -17,7 +17,7 @@ const RETRY_ADVICE = 'retry with the same Request-Id to find out';
 const FORGOTTEN_MESSAGE =
   'the store no longer remembers whether this request took effect, and a retry cannot find out: ' +
   'read the key or lock, and use a new Request-Id if you write again';
-const REQUEST_ID_PATTERN = /^[0-9a-f]{16}-[1-9][0-9]{0,13}-[1-9][0-9]{0,13}$/;
+const REQUEST_ID_PATTERN = /^[0-9a-f]{16}-[1-9][0-9]{0,14}-[1-9][0-9]{0,13}$/;
 
 /** A command that was chosen and applied, with its answer. */
 export interface AppliedCommand {
@@ -144,6 +144,20 @@ export async function wasKeyCreated(
   return changes.some(
     (entry) => entry.isNew === true && entry.key === key && entry.version === version,
   );
+}
+
+/** Returns whether a `lock` command, which has got this token, acquired the lock or renewed it. */
+export async function wasLockAcquired(
+  replica: ServedReplica,
+  instanceNumber: number,
+  name: string,
+  token: number,
+): Promise<boolean> {
+  if (token <= instanceNumber) return token === instanceNumber;
+  // After an import, tokens are above the instance numbers: see `numbering.ts`.
+  await waitUntilApplied(replica, instanceNumber);
+  const { locks = [] } = replica.changesFrom(instanceNumber) ?? {};
+  return locks.some((change) => change.isHeld && change.lock === name && change.token === token);
 }
 
 /** Waits until this server has applied the instance, for at most `APPLY_TIMEOUT_MS`. */

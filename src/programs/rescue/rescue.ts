@@ -28,6 +28,7 @@ import { StorageIdFile } from '../../io/disk/storage-id-file.ts';
 import { createRecord, NO_STAMP, randomId } from '../../layers/lost-disk/id-record.ts';
 import type { ServerState } from '../../state.ts';
 import { JournalCutError, type JournalGapError } from '../../store/journal/journal-lines.ts';
+import { formatFloorCommand } from '../../store/log/first-instance.ts';
 import { quoteWord, splitWords } from '../../store/machine/state-machine.ts';
 import { RecoveredCluster } from '../../store/rescue.ts';
 import { printable } from '../../trace/printable.ts';
@@ -110,7 +111,7 @@ await runProgram(async (args) => {
   const recovery = runOrFail(() => new RecoveredCluster(states));
   reportLosses(recovery.newestServer, [...gaps, ...recovery.losses], [], flags);
   if (recovery.keepsLastAccepted) printAdvice(LAST_VALUE_KEPT);
-  if (flags.to === undefined) return runOrFail(() => printCommands(recovery.commands));
+  if (flags.to === undefined) return runOrFail(() => printExport(recovery));
   const uids = runOrFail(() => [...readClusterFile(flags.to ?? '').keys()]);
   const nowMs = Date.now();
   const newStates = runOrFail(() => uids.map((uid) => recovery.stateFor(uid, uids, nowMs)));
@@ -238,9 +239,9 @@ function exportLeaderlessKeys(
   if (flags.to !== undefined) {
     throw new Failure('--to does not support leaderless servers: export their keys with --export');
   }
-  const { newest, losses, keysInDoubt, commands } = rescueLeaderlessKeys(states);
-  reportLosses(newest, [...gaps, ...losses], keysInDoubt, flags);
-  printCommands(commands);
+  const rescued = rescueLeaderlessKeys(states);
+  reportLosses(rescued.newest, [...gaps, ...rescued.losses], rescued.keysInDoubt, flags);
+  printExport(rescued);
 }
 
 function parseUid(path: string): Uid {
@@ -249,8 +250,12 @@ function parseUid(path: string): Uid {
   throw new UsageError(`${path} is not named like a state file: expected A.json or A.journal`);
 }
 
-function printCommands(commands: Iterable<string>): void {
+function printExport({
+  commands,
+  highestNumber,
+}: Pick<RecoveredCluster, 'commands' | 'highestNumber'>): void {
   makePrivate(process.stdout.fd); // the shell may have created a file for the export
+  console.log(formatFloorCommand(Date.now(), highestNumber));
   for (const command of commands) {
     console.log(process.stdout.isTTY ? escapeForTerminal(command) : command);
   }

@@ -1,5 +1,5 @@
 /**
- * The instance at which a restored store starts.
+ * The instance at which a restored store starts, and the floor of an export.
  *
  * Fencing tokens and versions are instance numbers, so the new cluster must not repeat any number
  * of the old one. A backup does not show how far the old cluster went on, or whether the same
@@ -19,10 +19,22 @@ export const MAX_FIRST_INSTANCE = 2 ** 48;
  * be wrong, given that the old cluster has reached the instance `reached`.
  */
 export function firstInstanceAfterRestore(wallNowMs: number, reached: number): number {
-  const first = Math.floor((wallNowMs - EPOCH_MS) * INSTANCES_PER_MS);
+  const first = instanceOfClock(wallNowMs);
   if (first > reached && first <= MAX_FIRST_INSTANCE) return first;
   throw new Error(
     `this machine's clock is wrong: it gives the new cluster the first instance ${first}, but ` +
       `that must be from ${reached + 1} to ${MAX_FIRST_INSTANCE}. Set the clock`,
   );
+}
+
+/**
+ * Returns the first line of an export, for a store whose tokens and versions have `reached` this
+ * number. A clock that is behind cannot stop an export: the floor then rests on the backup alone.
+ */
+export function formatFloorCommand(wallNowMs: number, reached: number): string {
+  return `floor ${Math.max(instanceOfClock(wallNowMs), reached + 1)}`;
+}
+
+function instanceOfClock(wallNowMs: number): number {
+  return Math.floor((wallNowMs - EPOCH_MS) * INSTANCES_PER_MS);
 }

@@ -11,6 +11,7 @@
  * is that command's answer. Answers are stored in the replicated state, so old and new servers
  * must agree on them. `corrections.ts` adds friendlier explanations, which are not replicated.
  */
+import { MAX_FIRST_INSTANCE } from '../log/first-instance.ts';
 import type { Keys } from './keys.ts';
 import {
   INVALID_LOCK_NAME_MESSAGE,
@@ -21,6 +22,7 @@ import {
   validateLockDuration,
 } from './locks.ts';
 import { entryBytes } from './memory.ts';
+import type { Numbering } from './numbering.ts';
 import { formatResult, KEY_VERSION_PATTERN } from './results.ts';
 import {
   matchSyntax,
@@ -35,6 +37,7 @@ import { parseTransactionParts, validateTransaction } from './transactions.ts';
 export interface KeyValueState {
   readonly keys: Keys;
   readonly locks: Locks;
+  readonly numbering: Numbering;
 }
 
 /** A command line split into words: the verb, and then its arguments. */
@@ -57,6 +60,8 @@ interface CommandSpec {
   readonly release?: number;
   /** Whether the command is internal: servers propose it, and clients cannot. */
   readonly isOfServers?: true;
+  /** Whether only a program writes the command. The error for an unknown verb does not list it. */
+  readonly isUnlisted?: true;
   /**
    * Whether the command changes the number of held locks. The store limits that number, so in
    * leaderless mode all such commands conflict with each other.
@@ -167,6 +172,17 @@ export const COMMANDS: Readonly<Record<string, CommandSpec>> = {
       locks.checkCanExpire(name, Number(since)),
     execute: ([, name = ''], { locks }) => locks.release(name),
   },
+  // The first line of an export: see `numbering.ts`.
+  floor: {
+    form: 'floor FLOOR',
+    release: 3,
+    isUnlisted: true,
+    needsNoRoom: always,
+    execute: ([, floor], { numbering }, instanceNumber) => {
+      numbering.raise(Number(floor), instanceNumber);
+      return formatResult('done');
+    },
+  },
 };
 
 /** Maximum length of a key. Keys are short because people read them, and a reply may list many. */
@@ -208,6 +224,10 @@ const PLACEHOLDER_VALIDATORS: Readonly<Record<string, (word: string) => string |
   TOKEN: (word) => (isToken(word) ? null : INVALID_TOKEN_MESSAGE),
   SINCE: (word) => (isToken(word) ? null : INVALID_TOKEN_MESSAGE),
   MS: validateLockDuration,
+  FLOOR: (word) =>
+    isToken(word) && Number(word) <= MAX_FIRST_INSTANCE
+      ? null
+      : `a floor is a whole number from 1 to ${MAX_FIRST_INSTANCE}`,
 };
 
 /** The optional suffixes of a conditional command, indexed by their number of words. */
@@ -216,9 +236,9 @@ const CONDITION_SUFFIXES: Readonly<Record<number, string>> = {
   3: 'if-token NAME TOKEN',
 };
 
-/** The syntax of everything that clients may send. */
+/** The syntax of every command that clients may send, except the unlisted ones. */
 const CLIENT_SYNTAXES = Object.values(COMMANDS).flatMap((spec) =>
-  spec.isOfServers ? [] : listSyntaxes(spec),
+  spec.isOfServers || spec.isUnlisted ? [] : listSyntaxes(spec),
 );
 
 function listSyntaxes({ form, isConditional }: CommandSpec): readonly Syntax[] {
@@ -246,8 +266,9 @@ function findSpec(verb = ''): CommandSpec | undefined {
  * from the chain, which may also be an internal command.
  */
 export function parseStoreCommand(line: string, isChosen = false): ParsedCommand {
-  const chosenSpec = isChosen ? findSpec(line.slice(0, line.indexOf(' '))) : undefined;
-  const syntaxes = chosenSpec?.isOfServers ? [chosenSpec.form] : CLIENT_SYNTAXES;
+  const named = findSpec(line.slice(0, line.indexOf(' ')));
+  const hasOwnSyntax = named?.isUnlisted || (isChosen && named?.isOfServers);
+  const syntaxes = hasOwnSyntax ? [named.form] : CLIENT_SYNTAXES;
   const match = matchSyntax(line, syntaxes);
   if ('why' in match) return match;
   const { words } = match;
@@ -258,6 +279,13 @@ export function parseStoreCommand(line: string, isChosen = false): ParsedCommand
 
 export function parseChosenCommand(line: string): ParsedCommand {
   return parseStoreCommand(line, true);
+}
+
+/** Returns the number in a valid `floor` command; 0 for any other line. */
+export function parseFloor(line: string): number {
+  if (!line.startsWith('floor ')) return 0;
+  const command = parseStoreCommand(line);
+  return 'why' in command ? 0 : Number(command.words[1]);
 }
 
 function countWords(syntax: Syntax): number {

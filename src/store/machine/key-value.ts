@@ -12,6 +12,7 @@ import {
 import { explainCommand, explainQuery } from './corrections.ts';
 import { Keys } from './keys.ts';
 import { isLockPiece, Locks } from './locks.ts';
+import { isOffsetPiece, Numbering } from './numbering.ts';
 import { answerQuery, validateQuery } from './queries.ts';
 import { formatResult, parseResult } from './results.ts';
 import type { Tree } from './sorted-map.ts';
@@ -39,7 +40,12 @@ export const NO_KEY = formatResult('noKey');
  */
 export class KeyValue implements StateMachine<ParsedCommand> {
   readonly #digest = new IncrementalDigest();
-  readonly #state = { keys: new Keys(this.#digest), locks: new Locks(this.#digest) };
+  readonly numbering = new Numbering(this.#digest);
+  readonly #state = {
+    keys: new Keys(this.#digest, this.numbering),
+    locks: new Locks(this.#digest, this.numbering),
+    numbering: this.numbering,
+  };
 
   parse(line: string): ParsedCommand {
     return parseChosenCommand(line);
@@ -84,12 +90,13 @@ export class KeyValue implements StateMachine<ParsedCommand> {
 
   snapshot(): Iterable<unknown> {
     const { keys, locks } = this.#state;
-    return concatPieces(keys.snapshot(), locks.snapshot());
+    return concatPieces(this.numbering.snapshot(), keys.snapshot(), locks.snapshot());
   }
 
   restore(piece: unknown): void {
     const { keys, locks } = this.#state;
     if (isLockPiece(piece)) locks.restore(piece);
+    else if (isOffsetPiece(piece)) this.numbering.restore(piece);
     else keys.restore(piece);
   }
 
@@ -122,12 +129,11 @@ export class KeyValue implements StateMachine<ParsedCommand> {
 }
 
 /**
- * Yields the keys and then the locks. Both inputs are immutable, so the caller may keep iterating
- * while later commands are applied.
+ * Yields the pieces of all parts. The parts are immutable, so the caller may keep iterating while
+ * later commands are applied.
  */
-function* concatPieces(entries: Iterable<unknown>, locks: Iterable<unknown>): Generator<unknown> {
-  yield* entries;
-  yield* locks;
+function* concatPieces(...parts: readonly Iterable<unknown>[]): Generator<unknown> {
+  for (const part of parts) yield* part;
 }
 
 /**

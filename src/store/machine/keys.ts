@@ -3,13 +3,14 @@
  *
  * The *version* of a key is the number of the instance that last changed it. A key may return to an
  * earlier value, but never to an earlier version. If instance 17 changes a key several times, the
- * versions are 17, 17.2, 17.3 and so on.
+ * versions are 17, 17.2, 17.3 and so on. After an import they are higher: see `numbering.ts`.
  *
  * The entries are in a persistent (immutable) map. Each command creates a new map that shares
  * nearly all nodes with the old one. So a snapshot is just a reference, and can be serialized
  * later.
  */
 import { detachString, entryBytes } from './memory.ts';
+import type { Numbering } from './numbering.ts';
 import { formatResult, KEY_VERSION_PATTERN } from './results.ts';
 import {
   countWithPrefix,
@@ -41,12 +42,14 @@ export class Keys {
   #entries: Tree<KeyEntry> = null;
   #bytes = 0;
   readonly #digest: IncrementalDigest;
+  readonly #numbering: Numbering;
   /** The latest instance that changed a key, and how often that instance changed each key. */
   #changeCounts = { instanceNumber: 0, counts: new Map<string, number>() };
 
   /** `digest` covers the whole store. This class updates it whenever an entry changes. */
-  constructor(digest: IncrementalDigest) {
+  constructor(digest: IncrementalDigest, numbering: Numbering) {
     this.#digest = digest;
+    this.#numbering = numbering;
   }
 
   get size(): number {
@@ -74,7 +77,9 @@ export class Keys {
     const didExist = this.#removeFromTotals(key);
     this.#put(key, value, version);
     this.changes.push({ key, value, version, isNew: !didExist });
-    return version.includes('.') ? formatResult('doneAs', { version }) : formatResult('done');
+    return version === `${instanceNumber}`
+      ? formatResult('done')
+      : formatResult('doneAs', { version });
   }
 
   delete(parsedKey: string, instanceNumber: number): string {
@@ -157,7 +162,8 @@ export class Keys {
     const { counts } = this.#changeCounts;
     const count = (counts.get(key) ?? 0) + 1;
     counts.set(key, count);
-    return count === 1 ? `${instanceNumber}` : `${instanceNumber}.${count}`;
+    const number = this.#numbering.numberOf(instanceNumber);
+    return count === 1 ? `${number}` : `${number}.${count}`;
   }
 
   #put(key: string, value: string, version: string): void {

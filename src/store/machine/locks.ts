@@ -13,6 +13,7 @@
  * makes that check. Without tokens, a lock is only advisory.
  */
 import { detachString } from './memory.ts';
+import type { Numbering } from './numbering.ts';
 import { formatResult, parseResult } from './results.ts';
 import { entriesFrom, getValue, sizeOf, type Tree, withKey, withoutKey } from './sorted-map.ts';
 import {
@@ -50,10 +51,12 @@ export const NOT_HELD = formatResult('notHeld');
 export class Locks {
   #held: Tree<Lock> = null;
   readonly #digest: IncrementalDigest;
+  readonly #numbering: Numbering;
 
   /** `digest` covers the whole store. This class updates it whenever a lock changes. */
-  constructor(digest: IncrementalDigest) {
+  constructor(digest: IncrementalDigest, numbering: Numbering) {
     this.#digest = digest;
+    this.#numbering = numbering;
   }
 
   /** The locks that are currently held, by name. The tree is immutable. */
@@ -71,7 +74,7 @@ export class Locks {
     if (lock === undefined && sizeOf(this.#held) >= MAX_LOCKS) {
       return formatResult('manyLocks', { count: MAX_LOCKS });
     }
-    const token = lock?.token ?? instanceNumber;
+    const token = lock?.token ?? this.#numbering.numberOf(instanceNumber);
     // `owner` is a substring of the command. A copy does not keep the whole command in memory.
     const ownerCopy = detachString(owner);
     this.#replace(name, { owner: ownerCopy, token, since: instanceNumber, forMs });
@@ -101,7 +104,8 @@ export class Locks {
   checkHeld(name: string, token: number, instanceNumber: number): string | null {
     const lock = getValue(this.#held, name);
     if (lock === undefined) return NOT_HELD;
-    return lock.token === token && token < instanceNumber ? null : heldBy(lock);
+    const isKnown = token < this.#numbering.numberOf(instanceNumber);
+    return lock.token === token && isKnown ? null : heldBy(lock);
   }
 
   /**

@@ -35,7 +35,7 @@ const FIELD_PATTERNS = {
  */
 const TEMPLATES = {
   done: 'ok',
-  /** A `set` of a key that this instance had already changed. The version is then like 17.2. */
+  /** A `set` whose version is not the instance number, as with 17.2 or after an import. */
   doneAs: 'ok, as {version}',
   /** The new value after an `add`. */
   sum: '{sum}',

@@ -37,7 +37,7 @@ export interface Change {
 /** A lock that a client holds (see `locks.ts`). Its fields are stored under these names. */
 export interface Lock {
   readonly owner: string;
-  /** The fencing token: the instance in which this owner acquired the lock. */
+  /** The fencing token: the instance in which this owner acquired the lock (see `numbering.ts`). */
   readonly token: number;
   /** The instance in which the lock was acquired or last renewed. */
   readonly since: number;

@@ -129,10 +129,10 @@ test('--http fails if its port is in use, and requires the bearer token on 0.0.0
   const freePort = await freeTcpPort();
   const httpFlags = ['--http', `0.0.0.0:${freePort}`, '--http-token-file', file];
   await cluster.server('A').start(...httpFlags, '--trust-network');
-  const getHealth = (headers: Record<string, string>) =>
-    fetch(`http://${LOOPBACK}:${freePort}/health`, { headers });
-  assert.equal((await getHealth({})).status, 401);
-  assert.equal((await getHealth({ authorization: `Bearer ${token}` })).status, 200);
+  const getStatus = (headers: Record<string, string>) =>
+    fetch(`http://${LOOPBACK}:${freePort}/status`, { headers });
+  assert.equal((await getStatus({})).status, 401);
+  assert.equal((await getStatus({ authorization: `Bearer ${token}` })).status, 200);
   const { code, stdout } = await cluster.server('A').interrupt();
   assert.equal(code, 0);
   assert.match(

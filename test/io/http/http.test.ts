@@ -386,6 +386,18 @@ suite('The HTTP key-value API', () => {
     }
   });
 
+  test('after a floor, versions and tokens are above it, and 201 still means new', async (t) => {
+    const server = await startHttpFixture(t);
+    server.turns.run(() => server.replica.submit('floor 1000'));
+    await server.assertExchanges(
+      ['PUT /kv/a 1', /^201 "1001"/],
+      ['PUT /kv/a 2', { 'if-match': '"1001"' }, /^200 "1002"/],
+      ['POST /locks/job?owner=bob&ms=60000', /^201 "1003"/],
+      ['POST /locks/job?owner=bob&ms=60000', /^200 "1003"/],
+      ['PUT /kv/a?lock=job&token=1003 3', 200],
+    );
+  });
+
   test('a full store answers 507, and a retry succeeds after deletes', async (t) => {
     const server = await startHttpFixture(t, { memoryBytes: 1_000_000 });
     const statuses = new Set<number>();
@@ -398,6 +410,7 @@ suite('The HTTP key-value API', () => {
     const retry = { 'request-id': requestId };
     await server.assertExchanges(
       [`POST /kv [{"key": "a", "value": "${value}"}]`, /^507 .*"A says: the store is full/],
+      [`PUT /kv/b ${value}`, retry, /^507 .*"outcome":"unknown"/],
       ['GET /kv/k0', 200],
       ['DELETE /kv/k0', 200],
       ['DELETE /kv/k1', 200],

@@ -114,7 +114,7 @@ async function assertRescueNeedsConsent(directory: string, warning: RegExp): Pro
   assert.deepEqual([refused.code, refused.stdout], [1, '']);
   const { code, stdout, stderr } = await run(...args, '--accept-loss');
   assert.equal(code, 0);
-  assert.match(stdout, /^set key/);
+  assert.match(stdout, /^set key/m);
   assert.match(stderr, warning);
 }
 

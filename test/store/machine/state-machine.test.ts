@@ -11,6 +11,7 @@ import {
 import { KeyValue, versionAfter } from '../../../src/store/machine/key-value.ts';
 import { Keys } from '../../../src/store/machine/keys.ts';
 import { Locks } from '../../../src/store/machine/locks.ts';
+import { Numbering } from '../../../src/store/machine/numbering.ts';
 import {
   IncrementalDigest,
   MAX_ANSWER_LENGTH,
@@ -101,10 +102,12 @@ test('the conflict keys of a command cover every key and lock that it touches', 
     if (form.startsWith('all ')) continue; // it consists of such commands
     const words = form.split(' ').map((word, index) => (index === 0 ? word : `${index}`));
     const digest = new IncrementalDigest();
+    const numbering = new Numbering(digest);
     const touched = new Set<string>();
     const state = {
-      keys: recordingAccess('key', new Keys(digest), touched),
-      locks: recordingAccess('lock', new Locks(digest), touched),
+      keys: recordingAccess('key', new Keys(digest, numbering), touched),
+      locks: recordingAccess('lock', new Locks(digest, numbering), touched),
+      numbering,
     };
     checkPrecondition?.(words, state, 1);
     execute(words, state, 1);
