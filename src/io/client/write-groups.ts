@@ -65,7 +65,7 @@ export class WriteGroups<Result extends PoolResult = PoolResult> {
         continue;
       }
       const timeoutMs = Math.max(1, deadlineMs - performance.now());
-      // A full store makes a retry wait, because a copy may be queued elsewhere: see `session.ts`.
+      // If the group was sent twice, a refusal of the write must say that a copy may be queued.
       const isFirstAttempt = !(result.outcome === 'refused' && result.wasResent);
       const alone = { ...request, ...(requestId && { requestId }) };
       resolve(this.#send(alone, { ...limits, timeoutMs, isFirstAttempt }));

@@ -56,6 +56,19 @@ test('a full store refuses one write of a group with 507, and applies the other'
   );
 });
 
+test('a write of a group gets 507 from a full store, even if the group was sent twice', async (t) => {
+  const server = await startHttpFixture(t, { memoryBytes: 80_000 }); // room for 10,000 bytes
+  const receive = server.replica.receiveFromClient.bind(server.replica);
+  let isLost = true;
+  t.mock.method(server.replica, 'receiveFromClient', ((client, message) => {
+    if (message.type === 'request' && isLost) isLost = false;
+    else receive(client, message);
+  }) satisfies typeof receive);
+  const value = 'é'.repeat(1_000); // counts as 6,000 bytes
+  const answers = await sendTogether(server, `PUT /kv/a ${value}`, `PUT /kv/b ${value}`);
+  assert.deepEqual(answers.map(({ status }) => status).sort(), [201, 507]);
+});
+
 test('calls of a node in one turn take effect in order, and one may fail alone', async (t) => {
   const { startThree } = await prepareNodes(t);
   const apply = (state: number, by: number) => {
