@@ -351,9 +351,8 @@ class Operation implements Step {
     const provisional = { ...refused, isProvisional: true, wasResent };
     const isProvisional = reply.isProvisional || ALWAYS_PROVISIONAL.includes(this.#message.type);
     if (isFinal) return this.#done(isProvisional ? provisional : refused);
-    // A full key-value store has not queued the request. But if the request was sent more than
-    // once, another server may have queued it.
-    if (isFull && !wasResent) return this.#done({ ...provisional, isFull });
+    // A retry would find the store just as full.
+    if (isFull) return this.#done({ ...provisional, isFull });
     // Follow redirects only from the current server. Refusals from earlier ones are outdated.
     if (from !== this.#server) return;
     // The refusing server has not queued the request, so an early retry adds little load.

@@ -263,7 +263,7 @@ suite('After a refusal, ClientSession', () => {
     }
   });
 
-  test('gives up on "store is full", unless another server may still apply the write', () => {
+  test('gives up on "store is full", and says if another server may still apply the write', () => {
     const why = 'the store is full';
     const full = { ...refused(null, why), isFull: true };
     const client = new Harness().set().wait(0);
@@ -273,7 +273,9 @@ suite('After a refusal, ClientSession', () => {
     assert.deepEqual(client.outcomes, [{ outcome: 'refused', lastWord, ...marks }]);
     const retriedClient = new Harness().set().wait(7 * FIRST_RETRY_DELAY_MS);
     retriedClient.session.receive('A', full);
-    assert.deepEqual(retriedClient.outcomes, [], 'the first server may only be slow');
+    assert.deepEqual(retriedClient.outcomes, [
+      { outcome: 'refused', lastWord, ...marks, wasResent: true },
+    ]);
   });
 
   test('gives up on a provisional refusal, and says whether it has sent other copies', () => {
