@@ -49,9 +49,9 @@ export function isForClients(type: string): boolean {
 
 /**
  * The field `protocolVersion` of a message between servers, which defaults to 1. It increases when
- * servers gain commands that older ones cannot execute.
+ * servers gain commands that older ones cannot execute, or questions that they do not answer.
  */
-export const PROTOCOL_VERSION = 2;
+export const PROTOCOL_VERSION = 3;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true });

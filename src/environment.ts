@@ -68,6 +68,8 @@ export interface Environment {
   readonly places?: Readonly<Record<Uid, string>>;
   /** The memory available for data, in bytes. If it is left out, there is no limit. */
   readonly memoryBytes?: number;
+  /** `--lease-reads`: a master answers reads from memory, which is safe only if its clock is. */
+  readonly hasLeaseReads?: boolean;
   /** Records an event in the trace. The environment itself traces sends, receives and saves. */
   trace(event: ReplicaEvent): void;
 }

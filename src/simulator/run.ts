@@ -134,11 +134,14 @@ class Run {
     this.#hasLeases = variant.leases;
     const replicaClass = testedClassOf(variant, schedule);
     this.#mayOutlastLease =
-      variant.mayOverlapMasters === true ? new Set(uids) : serversThatMayOutlastLease(schedule);
+      variant.mayOverlapMasters === true
+        ? new Set(uids)
+        : serversThatMayOutlastLease(schedule, variant.heartbeats);
     const checksOnlyHarm = variant.checksOnlyHarm === true;
     this.#checksOnlyHarm = checksOnlyHarm;
     const mayOutlastLease = this.#mayOutlastLease;
-    this.#checks = new Checks({ uids, clockRates, mayOutlastLease, checksOnlyHarm });
+    const hasLeaseReads = variant.leaseReads === true;
+    this.#checks = new Checks({ uids, clockRates, mayOutlastLease, hasLeaseReads, checksOnlyHarm });
     // No event shows what clients send to a server that runs with a wiped disk.
     if (actions.some((action) => action.do === 'wipe disk')) this.#checks.harmCheck.missEvents();
     const onViolation = (invariant: number, why: string) => this.#report(invariant, why);
@@ -152,6 +155,7 @@ class Run {
       checksLinks: true,
       skippedSaveSteps: variant.skippedSaveSteps ?? [],
       hasJournals: journal,
+      hasLeaseReads,
       isUnfounded: schedule.isUnfounded === true,
       trace: (event) => {
         this.#observe(event);
@@ -346,10 +350,8 @@ class Run {
 
   /** Checks that the clients' history is linearizable. */
   #checkLinearizability(): void {
-    // Faulty clocks can cause two simultaneous masters, and then a read may be stale.
-    const togglesLeases = this.#schedule.actions.some((action) => action.do === 'switch');
-    const hasMasters = this.#hasLeases || togglesLeases;
-    if (hasMasters && this.#mayOutlastLease.size > 0) return;
+    // Faulty clocks can cause two simultaneous masters, and then a lease read may be stale.
+    if (this.#world.hasLeaseReads && this.#mayOutlastLease.size > 0) return;
     const contradiction = this.#clients?.findContradiction() ?? null;
     if (contradiction === null) return;
     // This Paxos survives some faulty clocks, but a safe variant need not.

@@ -8,7 +8,8 @@ interface Trait {
   /** The trait's key in a `Kind`. */
   readonly name: string;
   /**
-   * The command-line flag without dashes, shared by the server, the simulator and the chaos tool.
+   * The command-line flag, as a key of the parsed options: `leaseReads` for `--lease-reads`. The
+   * server, the simulator and the chaos tool share these flags.
    */
   readonly flag: string;
   /** The trait's property in the server options. */
@@ -35,6 +36,13 @@ const TRAIT_ROWS = [
     phrase: 'with heartbeats',
     needs: 'leases',
     excludes: { leaderless: 'a leaderless cluster has no master' },
+  },
+  {
+    name: 'leaseReads',
+    flag: 'leaseReads',
+    option: 'hasLeaseReads',
+    phrase: 'with lease reads',
+    needs: 'leases',
   },
   {
     name: 'store',
@@ -101,11 +109,16 @@ export function kindToOptions(kind: Kind): KindOptions {
   return Object.fromEntries(options);
 }
 
+/** Returns a trait's flag as a user types it, such as `--lease-reads`. */
+export function flagOf(traitName: string): string {
+  const { flag = '' } = TRAITS.find(({ name }) => name === traitName) ?? {};
+  return `--${flag.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+}
+
 /** Checks that the traits are compatible. Returns an error message that names flags, or null. */
 export function findTraitConflict(kind: Kind): string | null {
   const enabled = TRAITS.filter(({ name }) => kind[name] === true);
   const has = (traitName: string) => enabled.some(({ name }) => name === traitName);
-  const flagOf = (traitName: string) => `--${TRAITS.find(({ name }) => name === traitName)?.flag}`;
   for (const { name, needs = name, excludes = {} } of enabled) {
     if (!has(needs)) return `${flagOf(name)} requires ${flagOf(needs)}`;
     const [other, why] = Object.entries(excludes).find(([excluded]) => has(excluded)) ?? [];

@@ -24,6 +24,7 @@ import { Members } from './members/members.ts';
 import { PeerProgress } from './members/peer-progress.ts';
 import { OneLearner } from './one-learner.ts';
 import { QuorumReads } from './quorum-reads.ts';
+import { ReadRounds } from './read-rounds.ts';
 import { Store } from './store.ts';
 
 /** The base of every key-value replica: a replica that keeps a log and never skips a link. */
@@ -59,13 +60,10 @@ export class StoreReplica extends QuorumReads(
 
 /**
  * A key-value replica with a master. With `OneLearner`, acceptors send their votes only to the
- * master.
- *
- * It has no `QuorumReads`: a quorum read could return a value that the master
- * does not yet know to be chosen, and a later read from the master's memory would then be stale.
+ * master. With `ReadRounds`, the master's reads share their polls.
  */
 export class MasterStoreReplica extends OneLearner(
-  LockExpiry(Store(ClientAnswers(Rejoin(MasterLeases(QueuedLog))))),
+  ReadRounds(QuorumReads(LockExpiry(Store(ClientAnswers(Rejoin(MasterLeases(QueuedLog))))))),
 ) {}
 
 // Replicas with reconfiguration (`--members`). None has the layer `Rejoin`, because a server that
@@ -88,7 +86,13 @@ export class MembersStoreReplica extends MemberChanges(
 
 /** `MasterStoreReplica` with reconfiguration. */
 export class MembersMasterStoreReplica extends MemberChanges(
-  Members(PeerProgress(OneLearner(LockExpiry(Store(ClientAnswers(MasterLeases(QueuedLog))))))),
+  Members(
+    PeerProgress(
+      OneLearner(
+        ReadRounds(QuorumReads(LockExpiry(Store(ClientAnswers(MasterLeases(QueuedLog)))))),
+      ),
+    ),
+  ),
 ) {}
 
 // The three replicas with a master again, for `--heartbeats`.
@@ -97,7 +101,7 @@ const HeartbeatValue = HeartbeatLeases(QueuedValue);
 const HeartbeatLog = HeartbeatLeases(QueuedLog);
 
 export class HeartbeatStoreReplica extends OneLearner(
-  LockExpiry(Store(ClientAnswers(Rejoin(HeartbeatLog)))),
+  ReadRounds(QuorumReads(LockExpiry(Store(ClientAnswers(Rejoin(HeartbeatLog)))))),
 ) {}
 
 export class MembersHeartbeatReplica extends MemberChanges(
@@ -106,7 +110,11 @@ export class MembersHeartbeatReplica extends MemberChanges(
 
 export class MembersHeartbeatStoreReplica extends MemberChanges(
   Members(
-    PeerProgress(OneLearner(LockExpiry(Store(ClientAnswers(MemberHeartbeats(HeartbeatLog)))))),
+    PeerProgress(
+      OneLearner(
+        ReadRounds(QuorumReads(LockExpiry(Store(ClientAnswers(MemberHeartbeats(HeartbeatLog)))))),
+      ),
+    ),
   ),
 ) {}
 

@@ -17,6 +17,8 @@ const KINDS = [{}, { store: true }, { members: true }, { members: true, store: t
 const VARIANTS = [
   ...KINDS.flatMap((kind) => [false, true].map((leases) => ({ leases, ...kind }))),
   ...KINDS.map((kind) => ({ leases: true, heartbeats: true, ...kind })),
+  { leases: true, leaseReads: true },
+  { leases: true, leaseReads: true, heartbeats: true, store: true, members: true },
   { leases: false, leaderless: true },
 ];
 

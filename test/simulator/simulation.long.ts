@@ -37,8 +37,6 @@ const RARE_WITH_LEASES: readonly Situation[] = [
   'nothing to propose after phase 1',
   'five values waiting at once',
   'a master that learns of another',
-  'a read through the chain',
-  'reads that share a link',
   'a request dropped: already chosen through another server',
   'a request dropped: abandoned by its client',
 ];

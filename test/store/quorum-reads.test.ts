@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { REQUEST_EXPIRY_MS } from '../../src/layers/clients/requests.ts';
 import type { Reply } from '../../src/messages.ts';
-import { SmallMasterStoreReplica, SmallStoreReplica } from '../../src/simulator/world/replicas.ts';
+import { SmallStoreReplica } from '../../src/simulator/world/replicas.ts';
 import { stateAfterDiskLoss } from '../../src/state.ts';
 import { MAX_WAITING } from '../../src/waiting-links.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
@@ -172,13 +172,4 @@ suite('A server that receives an extent_request', () => {
     requestExtent(server);
     assert.deepEqual(server.sent, []);
   });
-});
-
-test('a server with master leases refuses quorum reads', () => {
-  const server = new ReplicaHarness(SmallMasterStoreReplica, FIVE_UIDS);
-  server.replica.start();
-  read(server);
-  const [reply] = server.replies;
-  assert.ok(reply?.type === 'refused' && reply.isFinal);
-  assert.match(reply.why, /without --quorum/);
 });

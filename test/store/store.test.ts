@@ -12,7 +12,7 @@ test('a server with --store answers commands and queries, and explains invalid o
   assertPrints(await client(cluster, 'A', '--read', 'get color'), /^"dark blue", answered by /);
   assertPrints(await client(cluster, 'A', '--read', 'get shape'), /^there is nothing, answered/);
   const byQuorum = await client(cluster, 'C', '--read', '--quorum', 'get color');
-  assert.match(byQuorum.stderr, /without --quorum/);
+  assertPrints(byQuorum, /^"dark blue", answered by /);
   const local = await client(cluster, 'C', '--read', 'keys', '--local');
   assert.match(local.stdout, /^".*" at C; it may be stale\n$/);
 
@@ -26,6 +26,14 @@ test('a server with --store answers commands and queries, and explains invalid o
   assert.match(query.stderr, /send it with --read\n$/);
   const commandAsQuery = await client(cluster, 'A', '--read', 'set color blue');
   assert.match(commandAsQuery.stderr, /without --read\n$/);
+});
+
+test('a server with --lease-reads answers a query, and refuses --quorum', async (t) => {
+  const flags = ['--store', '--lease-reads'];
+  const cluster = await startCluster(t, { uids: ['A'], master: true, flags });
+  assertPrints(await client(cluster, 'A', '--read', 'get color'), /^there is nothing, answered/);
+  const byQuorum = await client(cluster, 'A', '--read', '--quorum', 'get color');
+  assert.match(byQuorum.stderr, /without --quorum/);
 });
 
 test('the client exits with 3 if a command fails, also with --json and piped lines', async (t) => {

@@ -32,9 +32,15 @@ export class ReplicaHarness {
   readonly environment: Environment;
   readonly #timerQueue = new TimerQueue();
 
-  constructor(replicaClass: ReplicaClass, uids: readonly Uid[], saved: ServerState | null = null) {
+  constructor(
+    replicaClass: ReplicaClass,
+    uids: readonly Uid[],
+    saved: ServerState | null = null,
+    settings: Pick<Environment, 'hasLeaseReads'> = {},
+  ) {
     this.saved = saved;
     this.environment = {
+      ...settings,
       clock: {
         now: () => this.nowMs,
         wallNow: () => this.nowMs,

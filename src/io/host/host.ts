@@ -32,6 +32,8 @@ export interface ReplicaOptions extends WaitOptions {
   readonly hasExternalLock: boolean;
   /** The window of `HeartbeatLeases`; null for the replica's own. */
   readonly leaseMs?: number | null;
+  /** Whether a master answers reads from memory. */
+  readonly hasLeaseReads?: boolean;
   readonly protection: Protection;
   readonly faults: NetworkFaults;
 }

@@ -127,6 +127,7 @@ export class Supervisor implements RunningServer {
       cluster: members.cluster,
       linkCheck,
       leaseMs: options.leaseMs ?? null,
+      hasLeaseReads: options.hasLeaseReads ?? false,
       onLeaseLapsed: watchLapses(performance, onWarning),
       onEvent: (event) => this.#onEvent(event),
     });

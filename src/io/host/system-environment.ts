@@ -14,7 +14,8 @@ const PROGRAM_BYTES = 14_000_000;
 /** The minimum memory budget, so that a server with a tiny heap is still usable. */
 const MIN_MEMORY_BYTES = 4_000_000;
 
-export interface EnvironmentExtras extends Pick<Environment, 'leaseMs' | 'onLeaseLapsed'> {
+export interface EnvironmentExtras
+  extends Pick<Environment, 'leaseMs' | 'hasLeaseReads' | 'onLeaseLapsed'> {
   /** The addresses of the members. */
   readonly cluster?: Cluster;
   /** Stops the server if a layer makes an invalid link. */
@@ -30,6 +31,7 @@ export class SystemEnvironment implements Environment {
   readonly places: Readonly<Record<Uid, string>>;
   readonly memoryBytes = Math.max(MIN_MEMORY_BYTES, oldSpaceBytes() - PROGRAM_BYTES);
   readonly leaseMs: number | null;
+  readonly hasLeaseReads: boolean;
   readonly onLeaseLapsed: (windowMs: number, neededMs: number) => void;
   readonly #turns: Turns;
   readonly #extras: EnvironmentExtras;
@@ -53,6 +55,7 @@ export class SystemEnvironment implements Environment {
       },
     };
     this.leaseMs = leaseMs;
+    this.hasLeaseReads = extras.hasLeaseReads ?? false;
     this.onLeaseLapsed = onLeaseLapsed;
     this.#turns = turns;
     this.#extras = extras;

@@ -12,12 +12,13 @@
  * finds the request in the chain answers it, and does not propose it again. A server drops a
  * request if its client has not retried for a while.
  *
- * A read must reflect every result that any client has already received. While a master's lease
- * lasts, no other server confirms a write or answers such a read. So the master knows all those
- * results, and reads from memory. Without a lease, a read is a link in the chain that changes
- * nothing. All clients that ask before the link is first proposed can share it. A client that asks
- * later needs a new link: the proposed link may be chosen already, and another client may have been
- * told of a later change.
+ * A read must reflect every result that any client has already received. So a read is a link in the
+ * chain that changes nothing. All clients that ask before the link is first proposed can share it.
+ * A client that asks later needs a new link: the proposed link may be chosen already, and another
+ * client may have been told of a later change.
+ *
+ * With `--lease-reads`, a master skips the link. While its lease lasts, no other server confirms a
+ * write or answers a read, so the master knows all those results. That trusts the master's clock.
  */
 
 import {
@@ -185,7 +186,8 @@ export function Requests<TBase extends Constructor<SubmitAsRequest>>(Base: TBase
       this.#arrivals.delete(link.id);
       if (!('read' in link)) return;
       for (const [requestId, { client }] of this.#takeWaiters(link)) {
-        this.#replyValue(client, requestId, { isCurrent: true });
+        if (this.mayAnswer) this.#replyValue(client, requestId, { isCurrent: true });
+        else this.redirectToMaster(client, requestId);
       }
     }
 
@@ -278,7 +280,6 @@ export function Requests<TBase extends Constructor<SubmitAsRequest>>(Base: TBase
 
     #receiveRead(client: ClientAddress, { requestId, isLocal }: ReadMessage): void {
       if (isLocal) return this.#replyValue(client, requestId, { isCurrent: false });
-      // A master has the newest value in memory, so its reads need no link.
       if (this.mayReadMemory) return this.#replyValue(client, requestId, { isCurrent: true });
 
       const refusal = this.reasonToRefuse() ?? this.#checkReaderLimit();
@@ -305,10 +306,15 @@ export function Requests<TBase extends Constructor<SubmitAsRequest>>(Base: TBase
       const waiter = this.#requests.get(requestId);
       if (waiter === undefined) return;
       this.#requests.delete(requestId);
-      if (this.mayAnswer) return this.#answerRequest(waiter.client, requestId);
+      if (this.mayAnswer) this.#answerRequest(waiter.client, requestId);
+      else this.redirectToMaster(waiter.client, requestId);
+    }
+
+    /** Refuses a client whose answer is ready, because this server is no longer master. */
+    protected redirectToMaster(client: ClientAddress, requestId: RequestId): void {
       const { master } = this;
       const why = master === null ? REASON.noMaster : REASON.otherMaster(master);
-      this.refuseClient(waiter.client, requestId, { why, master });
+      this.refuseClient(client, requestId, { why, master });
     }
 
     #answerRequest(client: ClientAddress, requestId: RequestId): void {

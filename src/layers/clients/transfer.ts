@@ -3,7 +3,7 @@ import type { Link, LinkId, RequestId } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientAddress, Timer } from '../../environment.ts';
 import { RENEW_AFTER_MS } from '../../master-strategy.ts';
-import type { ClientMessage, PeerMessage } from '../../messages.ts';
+import type { ClientMessage, PeerMessage, Reply } from '../../messages.ts';
 import { REASON } from '../../reasons.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 import { provisionalRefusal, type TransferMessage } from './messages.ts';
@@ -28,6 +28,8 @@ export function MasterTransfer<TBase extends Constructor<StatusReports>>(Base: T
     #shouldStand = false;
     /** Whether the latest successor got the lease. It may have given it up since. */
     #hasSuccessorLed = false;
+    /** The transfers to this server that wait for a read. The limit on readers bounds this set. */
+    readonly #confirming = new Set<RequestId>();
 
     override stop(): void {
       this.#headStart?.cancel();
@@ -102,10 +104,7 @@ export function MasterTransfer<TBase extends Constructor<StatusReports>>(Base: T
       const refuse = (why: string) => this.refuseClient(client, requestId, provisionalRefusal(why));
       if (!this.hasLeases)
         return refuse('this server elects no master: start all servers with --master');
-      if (this.isMaster && to === this.uid) {
-        const { leaseLeftMs } = this;
-        return this.reply(client, { type: 'transferred', requestId, leaseLeftMs });
-      }
+      if (this.isMaster && to === this.uid) return this.#confirmAfterRead(client, requestId);
       if (this.isMaster) {
         const why = this.#checkTransferTarget(to, requestId);
         if (why !== null) return refuse(why);
@@ -130,6 +129,20 @@ export function MasterTransfer<TBase extends Constructor<StatusReports>>(Base: T
         master === to ? `${to} is to be the next master` : REASON.otherMaster(master),
         master,
       );
+    }
+
+    /** Reads the chain first, because a master whose clock has stood still may have a successor. */
+    #confirmAfterRead(client: ClientAddress, requestId: RequestId): void {
+      this.#confirming.add(requestId);
+      super.receiveFromClient(client, { type: 'read', requestId, isLocal: false });
+    }
+
+    /** Turns the result of that read into the answer to the transfer. */
+    protected override reply(client: ClientAddress, message: Reply): void {
+      const { requestId } = message;
+      const isConfirmed = this.#confirming.delete(requestId) && message.type === 'value';
+      if (!isConfirmed) return super.reply(client, message);
+      super.reply(client, { type: 'transferred', requestId, leaseLeftMs: this.leaseLeftMs });
     }
 
     /** Returns why the lease should not be handed to this server, or null if it may be. */

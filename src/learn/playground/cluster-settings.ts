@@ -77,6 +77,7 @@ export function clusterSetupCommands(settings: ClusterSettings): readonly string
   else if (clusterKind.store === true) cluster.push('of stores');
   if (broken?.heartbeats === true) cluster.push('with heartbeats');
   else if (clusterKind.leases) cluster.push('with leases');
+  if (clusterKind.leases && broken?.leaseReads !== true) cluster.push('without lease reads');
   if (broken?.journal === true) cluster.push('with journals');
   if (hasDynamicMembership) cluster.push(`with members ${initialMembers.join(' ')}`);
   if (seed !== null) cluster.push(`seed ${seed}`);

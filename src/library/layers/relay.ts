@@ -149,10 +149,6 @@ export function Relay<TBase extends Constructor<Store & HeartbeatLeases>>(Base: 
     protected override startHonouringLease(windowMs = this.windowMs): void {
       super.startHonouringLease(windowMs);
     }
-
-    protected override get mayReadMemory(): boolean {
-      return false;
-    }
   };
 }
 

@@ -38,7 +38,7 @@ const LOG_SERVER = 'src/programs/log-server/server.ts';
 
 /** The flags of the kinds that run `server.ts`. */
 const SERVER_FLAGS: Partial<Readonly<Record<Kind, readonly string[]>>> = {
-  master: ['--master'],
+  master: ['--master', '--lease-reads'], // any other read costs as much as an update
   store: ['--store', '--master'],
   leaderless: ['--leaderless'],
 };

@@ -58,12 +58,12 @@ const RATIOS: Readonly<Record<StorageMedium, readonly Ratio[]>> = {
   disk: [
     { name: 'update with a master / floor', of: 'master', to: 'floor', atMost: 1.3 },
     { name: 'update without one / floor', of: 'plain', to: 'floor', atMost: 3 },
-    { name: 'read at the master / echo', of: 'read', to: 'echo', atMost: 1.3 },
+    { name: 'lease read / echo', of: 'read', to: 'echo', atMost: 1.3 },
   ],
   memory: [
     { name: 'update with a master / floor', of: 'master', to: 'floor', atMost: 1.6 },
     { name: 'update without one / floor', of: 'plain', to: 'floor', atMost: null },
-    { name: 'read at the master / echo', of: 'read', to: 'echo', atMost: 1.3 },
+    { name: 'lease read / echo', of: 'read', to: 'echo', atMost: 1.3 },
   ],
 };
 
@@ -108,7 +108,7 @@ const SUBJECT_LABELS: Readonly<Record<Subject, string>> = {
   master: 'update with a master',
   plain: 'update without one',
   echo: 'a bare UDP echo',
-  read: 'read at the master',
+  read: 'lease read',
 };
 
 /** Formats a report as the lines of a table, about 80 columns wide. */

@@ -25,7 +25,7 @@ import {
   type StoreSubject,
   summarizeNodes,
 } from './store-report.ts';
-import { startEtcd, startFloor, startStore, type Workload } from './subjects.ts';
+import { startEtcd, startFloor, startLeaseReads, startStore, type Workload } from './subjects.ts';
 
 /**
  * Each subject first makes this many unmeasured requests. Code that runs for the first time is
@@ -70,7 +70,8 @@ export async function benchStores(
     progress(`starting the clusters; the store runs with ${strategy}`);
     const workloads = new Map([
       ...(await startFloor(processes)),
-      ...(await startStore(processes, [strategy])),
+      ...(await startLeaseReads(processes, [strategy])),
+      ...(await startStore(processes, [strategy])), // the last store is filled and restarted
       ...(etcd === null ? [] : await startEtcd(processes, etcd)),
     ]);
     const slices = new Map(

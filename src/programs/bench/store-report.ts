@@ -16,6 +16,7 @@ export const STORE_SUBJECTS = [
   'etcd',
   'read',
   'read http',
+  'lease read http',
   'etcd read',
 ] as const;
 /** The subjects that call `startNode`. They are compared with `store`, in rounds of their own. */
@@ -93,11 +94,21 @@ interface StoreRatio extends RatioOfRounds {
   readonly isReached: boolean;
 }
 
+/** The throughput of reads over HTTP, as a ratio to etcd's, with `crowd` concurrent clients. */
+interface ReadRatio {
+  readonly crowd: number;
+  readonly byQuorum: RatioOfRounds;
+  readonly byLease: RatioOfRounds;
+}
+
 export interface StoreReport {
   readonly place: StorageMedium;
   readonly directory: string;
   readonly subjects: Partial<Record<StoreSubject, readonly StoreFigures[]>>;
+  /** The ratios of writes. */
   readonly ratios: readonly StoreRatio[];
+  /** Empty without etcd. */
+  readonly readRatios: readonly ReadRatio[];
   readonly restart: Restart;
   readonly filled: MemorySamples;
   readonly nodes?: readonly NodeFigures[];
@@ -124,7 +135,8 @@ export function buildStoreReport(
       ),
     ]),
   );
-  return { place, directory, subjects, ratios: computeRatios(rounds), restart, filled };
+  const [ratios, readRatios] = [computeRatios(rounds), computeReadRatios(rounds)];
+  return { place, directory, subjects, ratios, readRatios, restart, filled };
 }
 
 export function summarizeNodes(rounds: readonly StoreRound[]): NodeFigures[] {
@@ -206,6 +218,15 @@ function computeRatios(rounds: readonly StoreRound[]): StoreRatio[] {
   ];
 }
 
+function computeReadRatios(rounds: readonly StoreRound[]): ReadRatio[] {
+  if (!rounds[0]?.has('etcd read')) return [];
+  return STORE_CONCURRENCY_LEVELS.map((crowd) => ({
+    crowd,
+    byQuorum: throughputRatio(rounds, 'read http', 'etcd read', crowd),
+    byLease: throughputRatio(rounds, 'lease read http', 'etcd read', crowd),
+  }));
+}
+
 function throughputRatio(
   rounds: readonly StoreRound[],
   subject: StoreSubject,
@@ -228,6 +249,7 @@ const SUBJECT_LABELS: Readonly<Record<StoreSubject, string>> = {
   etcd: 'Write, etcd',
   read: 'Read, UDP',
   'read http': 'Read, HTTP',
+  'lease read http': 'Lease read, HTTP',
   'etcd read': 'Read, etcd',
   'node master': '`propose` at the master',
   'node follower': '`propose` at a follower',
@@ -243,6 +265,7 @@ export function formatStoreTable(report: StoreReport): string[] {
     directory,
     subjects,
     ratios,
+    readRatios,
     restart,
     filled,
     nodes = [],
@@ -281,6 +304,15 @@ export function formatStoreTable(report: StoreReport): string[] {
       'Ratios of writes',
       ['Measure', 'Ratio (95 % confidence interval)'],
       ratios.map((ratio) => [ratio.name, formatRatio(ratio)]),
+    ),
+    ...formatTable(
+      'Reads over HTTP / reads of etcd: throughput (95 % confidence interval)',
+      ['Clients', 'Default', '`--lease-reads`'],
+      readRatios.map(({ crowd, byQuorum, byLease }) => [
+        `${crowd}`,
+        formatRatio(byQuorum),
+        formatRatio(byLease),
+      ]),
     ),
   ];
 }

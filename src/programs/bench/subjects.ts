@@ -58,6 +58,16 @@ export async function startStore(
   ];
 }
 
+/** Starts a store with `--lease-reads`. Its writes are like those of any other. */
+export async function startLeaseReads(
+  processes: BenchProcesses,
+  flags: readonly string[],
+): Promise<[StoreSubject, Workload][]> {
+  const store = await processes.startCluster('store', [...flags, '--lease-reads']);
+  const { reads } = await workloadsAtLeader(processes.membersOf(store));
+  return [['lease read http', reads]];
+}
+
 export async function startEtcd(
   processes: BenchProcesses,
   program: string,

@@ -13,6 +13,7 @@ export function addKindFlags(command: Command): Command {
   return command
     .option('--master', 'elect a master as sole proposer (all servers or none)')
     .option('--heartbeats', 'like --master, with faster failover (all servers or none)')
+    .option('--lease-reads', 'the master reads from memory: faster, but stale if its clock stops')
     .option('--store', 'run a key-value store (all servers or none)')
     .option('--leaderless', 'run a leaderless key-value store (all servers or none)')
     .option('--thrifty', 'with --leaderless: ask only as many servers as a quorum needs')

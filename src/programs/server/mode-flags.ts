@@ -4,7 +4,7 @@
  */
 
 import { UsageError } from '../../io/cli/failure.ts';
-import { findTraitConflict, type Kind, TRAITS } from '../../store/modes.ts';
+import { findTraitConflict, flagOf, type Kind, TRAITS } from '../../store/modes.ts';
 
 /** Returns `kind` unchanged. Throws a `UsageError` if its traits are incompatible. */
 export function validateKind(kind: Kind): Kind {
@@ -15,5 +15,5 @@ export function validateKind(kind: Kind): Kind {
 
 /** Returns the command-line flags that select this kind. */
 export function flagsForKind(kind: Kind): readonly string[] {
-  return TRAITS.filter(({ name }) => kind[name] === true).map(({ flag }) => `--${flag}`);
+  return TRAITS.filter(({ name }) => kind[name] === true).map(({ name }) => flagOf(name));
 }

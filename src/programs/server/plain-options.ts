@@ -44,6 +44,9 @@ export function parsePlainOptions({ uid, flags }: CommandLine, cluster: Cluster)
   if (traceLimit !== undefined && trace === undefined) {
     throw new UsageError('--trace-limit requires --trace: add --trace FILE, or omit the limit');
   }
+  if (isSet('leaseReads') && !isSet('master')) {
+    throw new UsageError('--lease-reads requires --master: without it there is no lease');
+  }
   if (isSet('rejoin')) checkQuorumOfOthers(cluster.size);
   const megabytes =
     traceLimit === undefined
@@ -56,6 +59,7 @@ export function parsePlainOptions({ uid, flags }: CommandLine, cluster: Cluster)
     /** Whether `--heartbeats` was given, which implies `--master`. */
     hasHeartbeats: isSet('heartbeats'),
     leaseMs: parseLease(flags),
+    hasLeaseReads: isSet('leaseReads'),
     /** Whether `--rejoin` was given. */
     rejoins: isSet('rejoin'),
     isNewCluster: isSet('newCluster'),

@@ -6,6 +6,7 @@ import {
   type LeaderlessSituation,
 } from '../../simulator/coverage/leaderless-situations.ts';
 import {
+  LEASE_READ_SITUATIONS,
   LEASE_SITUATIONS,
   SITUATIONS,
   type Situation,
@@ -49,6 +50,7 @@ export class Coverage {
   print(seedCount: number, { variant, isVerbose }: Options): void {
     const situations: AnySituation[] = [...SITUATIONS];
     if (variant.leases) situations.push(...LEASE_SITUATIONS);
+    if (variant.leaseReads === true) situations.push(...LEASE_READ_SITUATIONS);
     if (variant.store === true) situations.push(...STORE_SITUATIONS);
     if (variant.leaderless === true) situations.push(...LEADERLESS_SITUATIONS);
     const reachedOnce = situations.filter((situation) => this.#count(situation) >= 1).length;

@@ -9,6 +9,7 @@ import { LEADERLESS_BUGS } from './leaderless.ts';
 import { LOCK_BUGS } from './locks.ts';
 import { MEMBERSHIP_BUGS } from './members.ts';
 import { SINGLE_LEARNER_BUGS } from './one-learner.ts';
+import { READ_ROUND_BUGS } from './read-rounds.ts';
 import { STORAGE_ID_BUGS } from './storage-ids.ts';
 import { STORE_BUGS } from './stores.ts';
 
@@ -18,6 +19,7 @@ export const ALL_BUGS: readonly Bug[] = [
   ...STORAGE_ID_BUGS,
   ...STORE_BUGS,
   ...SINGLE_LEARNER_BUGS,
+  ...READ_ROUND_BUGS,
   ...LOCK_BUGS,
   ...JOURNAL_BUGS,
   ...MEMBERSHIP_BUGS,
@@ -36,7 +38,7 @@ export function findBug(name: string | undefined): Bug | null {
  */
 export function describeClusterKind(kind: Kind): string {
   const isKeyValueStore = kind.store === true || kind.leaderless === true;
-  // The bugs of key-value stores occur with or without a journal, so the description does not
-  // mention one.
-  return describeKind(isKeyValueStore ? { ...kind, journal: false } : kind);
+  // The bugs of key-value stores occur with or without a journal, and all bugs with or without
+  // lease reads, so the description mentions neither.
+  return describeKind({ ...kind, leaseReads: false, ...(isKeyValueStore && { journal: false }) });
 }

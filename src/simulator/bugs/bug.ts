@@ -1,5 +1,6 @@
 /** What a deliberate bug consists of, and how the files of this folder define theirs. */
 import type { Kind } from '../../store/modes.ts';
+import { INVARIANT } from '../../trace/checker/invariants/numbers.ts';
 import type { Variant } from '../run.ts';
 import type { Fault } from '../schedules/fault-names.ts';
 import type { SkippableStep } from '../world/disk.ts';
@@ -40,7 +41,8 @@ export const BASIC_CLUSTER: readonly (keyof Kind)[] = [];
 
 /**
  * Builds the bugs for a cluster with these features. Each key is the name by which `--break`
- * selects the bug. The defaults are three servers and any faults.
+ * selects the bug. The defaults are three servers and any faults. A bug that makes two masters gets
+ * lease reads, because only then can it harm a client.
  */
 export function defineBugs(
   features: readonly (keyof Kind)[],
@@ -50,7 +52,8 @@ export function defineBugs(
   const featureFlags = Object.fromEntries(features.map((feature) => [feature, true]));
   return Object.entries(definitions).map(([name, definition]) => {
     const { replicaClass = PlainReplica } = definition;
-    const bug = { ...defaults, ...featureFlags, name, ...definition, replicaClass };
+    const leaseReads = definition.invariants.includes(INVARIANT.oneMaster);
+    const bug = { ...defaults, ...featureFlags, leaseReads, name, ...definition, replicaClass };
     return { ...bug, broken: () => replicaClass };
   });
 }

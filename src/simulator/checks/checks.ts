@@ -28,6 +28,8 @@ export interface CheckOptions {
   readonly clockRates?: Readonly<Record<Uid, number>>;
   /** The servers whose clocks are so faulty that they may act as master after their lease ends. */
   readonly mayOutlastLease?: ReadonlySet<Uid>;
+  /** Whether masters read from memory. Only then can a faulty clock excuse a stale read. */
+  readonly hasLeaseReads?: boolean;
   /** Whether to skip the rules, and look only for a harm. */
   readonly checksOnlyHarm?: boolean;
 }
@@ -43,7 +45,8 @@ export class Checks {
   readonly invariants: Invariants;
   readonly harmCheck: HarmCheck;
   readonly #checksOnlyHarm: boolean;
-  readonly #leaseAssumptions: LeaseAssumptions;
+  /** Null without lease reads. */
+  readonly #leaseAssumptions: LeaseAssumptions | null;
   readonly #answers = new AnswerCheck(() => this.hasCurrentReads);
   readonly #storeAnswers = new StoreAnswerCheck();
   readonly #forwarding = new ForwardingCheck();
@@ -57,18 +60,18 @@ export class Checks {
     this.invariants = createInvariants(uids, clockRates, mayOutlastLease);
     this.harmCheck = new HarmCheck(uids);
     this.#checksOnlyHarm = checksOnlyHarm;
-    this.#leaseAssumptions = new LeaseAssumptions(clockRates);
+    this.#leaseAssumptions = options.hasLeaseReads ? new LeaseAssumptions(clockRates) : null;
     this.#lockDuration = new LockDurationCheck(clockRates);
   }
 
   /** False if the correct code could answer a read with a stale value in this run. */
   get hasCurrentReads(): boolean {
-    return this.#leaseAssumptions.areKept;
+    return this.#leaseAssumptions?.areKept ?? true;
   }
 
   /** Checks the next event. `machine` is that of its server. */
   observe(event: TraceEvent, machine: Machine): Findings {
-    this.#leaseAssumptions.observe(event, machine.clock);
+    this.#leaseAssumptions?.observe(event, machine.clock);
     const earlyExpiry = this.#lockDuration.findViolation(event);
     const falseAnswer = this.#answers.findViolation(event) ?? this.#lockDuration.findHarm(event);
     const harm =

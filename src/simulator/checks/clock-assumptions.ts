@@ -5,7 +5,9 @@
  * A server *outlasts* its lease if it still considers the lease valid after the others have waited
  * for it to expire. To elect a successor, a quorum of the *others* must have waited for the full
  * lease duration, each by its own clock. So a fast clock does no harm if every such quorum includes
- * a clock that is not fast. A slow clock can make only its own server outlast a lease.
+ * a clock that is not fast. With heartbeats, one fast clock is enough: its server may be the only
+ * one of that quorum that has granted the latest heartbeat. A slow clock can make only its own
+ * server outlast a lease.
  *
  * A server may also outlast its own lease if its wall clock is set back right before its machine
  * sleeps. Then neither the wall clock nor the monotonic clock shows how long the machine slept.
@@ -28,12 +30,15 @@ import { isUnnoticedClockChange, MAX_DRIFT } from '../schedules/schedule.ts';
 import type { MachineClock } from '../world/clock.ts';
 
 /** Returns the servers that may consider their lease valid for longer than the others wait. */
-export function serversThatMayOutlastLease({
-  uids,
-  clockRates,
-  actions,
-  faults,
-}: Pick<Schedule, 'uids' | 'clockRates' | 'actions' | 'faults'>): ReadonlySet<Uid> {
+export function serversThatMayOutlastLease(
+  {
+    uids,
+    clockRates,
+    actions,
+    faults,
+  }: Pick<Schedule, 'uids' | 'clockRates' | 'actions' | 'faults'>,
+  hasHeartbeats = false,
+): ReadonlySet<Uid> {
   const rateOf = (uid: Uid) => clockRates[uid] ?? 1;
   const isTooSlow = (uid: Uid) => {
     const others = uids.filter((other) => other !== uid).map(rateOf);
@@ -41,7 +46,8 @@ export function serversThatMayOutlastLease({
     const fastest = others.sort((a, b) => b - a).slice(0, majorityOf(uids.length));
     if (fastest.length < majorityOf(uids.length)) return false;
     // The holder gives up its lease early. Its clock is too slow if it uses up that margin.
-    return rateOf(uid) < MIN_RELATIVE_CLOCK_RATE * Math.min(...fastest);
+    const waitingRate = hasHeartbeats ? Math.max(...fastest) : Math.min(...fastest);
+    return rateOf(uid) < MIN_RELATIVE_CLOCK_RATE * waitingRate;
   };
   // Whether the server's wall clock is set back during, or close to, a sleep or pause.
   const missesClockChange = (uid: Uid) =>
@@ -66,7 +72,7 @@ export function createInvariants(
 }
 
 /**
- * Tells from a run so far whether a master may trust its lease: all clocks keep their bounds, and
+ * Tells from a run so far whether lease reads must be current: all clocks keep their bounds, and
  * no server turns leases off while another one runs with them.
  */
 export class LeaseAssumptions {

@@ -244,7 +244,7 @@ export class Clients {
   /** Processes the next trace event of the run. */
   observe(event: TraceEvent): void {
     if (event.event === 'start' && this.#hasQuorumReads !== false) {
-      this.#hasQuorumReads = event.layers.includes('QuorumReads');
+      this.#hasQuorumReads = event.layers.includes('QuorumReads') && !this.#world.hasLeaseReads;
     }
     const write = unansweredWriteOf(event, this.#isStore);
     if (write !== null) this.#recorder.recordFireAndForget(write.client, write.value, event.at);

@@ -231,10 +231,13 @@ const LEASE_PREDICATES = {
       message.type === 'refused' && message.why === REASON.leaseReleased,
     'a client redirected to the master': ({ message }) =>
       message.type === 'refused' && message.master !== null,
-    'a read from memory': isReadFromMemory,
     'an answer after a change of master': (event, _, runRecord) =>
       isAnswer(event) && runRecord.masterAtFirstRequest(event.message) !== runRecord.lastMaster,
   },
+} satisfies PredicateTable;
+
+const LEASE_READ_PREDICATES = {
+  reply: { 'a read from memory': isReadFromMemory },
 } satisfies PredicateTable;
 
 const UNKNOWN_WITH_EFFECT = 'a request of unknown outcome that took effect';
@@ -247,7 +250,12 @@ export const SITUATIONS = [
   UNKNOWN_WITHOUT_EFFECT,
 ] as const;
 export const LEASE_SITUATIONS = [...situationNames(LEASE_PREDICATES), SLEPT_BEYOND_LEASE] as const;
-export type Situation = (typeof SITUATIONS)[number] | (typeof LEASE_SITUATIONS)[number];
+export const LEASE_READ_SITUATIONS = situationNames(LEASE_READ_PREDICATES);
+export type Situation = (
+  | typeof SITUATIONS
+  | typeof LEASE_SITUATIONS
+  | typeof LEASE_READ_SITUATIONS
+)[number];
 
 /** A counter for the situations in the given tables. */
 export class SituationCounter<Name extends string> {
@@ -288,7 +296,7 @@ export class SituationCounter<Name extends string> {
 
 export class Situations extends SituationCounter<Situation> {
   constructor(uids: readonly Uid[]) {
-    super([COMMON_PREDICATES, LEASE_PREDICATES], uids);
+    super([COMMON_PREDICATES, LEASE_PREDICATES, LEASE_READ_PREDICATES], uids);
   }
 
   override observe(event: TraceEvent): void {

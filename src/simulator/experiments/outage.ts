@@ -145,6 +145,7 @@ class OutageRun {
       replicaClass,
       checksLinks: true,
       hasJournals: kind.journal === true,
+      hasLeaseReads: kind.leaseReads === true,
       trace: (event) => {
         const violation = firstOf(checks.observe(event, this.#world.machine(event.server)));
         if (violation !== null) wrong(violation.invariant, violation.why);

@@ -1,7 +1,7 @@
 /**
- * *Traps*: faults that are aimed at the safety rules of `HeartbeatLeases`. Each rule matters only
- * if a few datagrams arrive in a certain order, which random faults almost never bring about. So a
- * trap watches the events, and holds back or drops datagrams by their type.
+ * *Traps*: faults that are aimed at the safety rules of `HeartbeatLeases` and `ReadRounds`. Each
+ * rule matters only if a few datagrams arrive in a certain order, which random faults almost never
+ * bring about. So a trap watches the events, and holds back or drops datagrams by their type.
  *
  * Traps are not actions of the schedule. They depend on its seed and on its kinds of fault, and end
  * when all faults do.
@@ -14,6 +14,7 @@ import type { MembersChange } from '../../store/messages/messages.ts';
 import type { TraceEvent } from '../../trace/events.ts';
 import { isHeartbeat } from '../../trace/heartbeats.ts';
 import { currentMembers } from '../clients/members-clients.ts';
+import type { RegisterOperation } from '../clients/store-clients.ts';
 import { type CrashPoint, placeholderAddresses } from '../world/machine.ts';
 import type { Datagram } from '../world/network.ts';
 import { Random } from '../world/random.ts';
@@ -30,6 +31,11 @@ const QUICK_RESTART_MS = 20;
 const ELECTION_MS = 1_000;
 /** Enough time for new members to join and to hear a heartbeat. */
 const JOIN_MS = 1_000;
+/** With a clock this slow, a master still trusts its lease when a successor confirms a write. */
+const SLOW_CLOCK_RATE = 0.6;
+/** The probability that a poll of such a master sets a trap. */
+const POLL_TRAP_PROBABILITY = 0.3;
+const POLL_TRAP_MS = 5_000;
 
 interface Trap {
   readonly lastsMs: number;
@@ -60,20 +66,30 @@ export class HeartbeatTraps {
     if (event.event === 'lead' && event.proposalId.number === RESERVED_NUMBER) {
       if (this.#random.chance(CRASH_PROBABILITY)) this.#restart(event.server, 'half a broadcast');
     }
-    const isGranted = event.event === 'lease' && event.what === 'extended';
-    if (!isGranted || this.#trap !== null || !faults.includes(FAULT.partitions)) return;
-    if (!this.#random.chance(TRAP_PROBABILITY)) return;
-    const { server, lastsMs } = event;
-    const windowMs = lastsMs / HOLDER_SHARE;
-    const aimsAtMembers = this.#nemesis.hasChangingMembers && this.#random.chance(0.5);
-    this.#trap = aimsAtMembers
-      ? this.#hideChange(server, windowMs)
-      : this.#isolate(server, windowMs);
+    if (this.#trap !== null || !faults.includes(FAULT.partitions)) return;
+    this.#trap = this.#pickTrap(event);
+    if (this.#trap === null) return;
     this.#isSprung = false;
     this.#nemesis.world.later(Math.min(this.#trap.lastsMs, healMs - event.at), () => {
       this.#trap = null;
       this.#release();
     });
+  }
+
+  /** Returns the trap that this event sets, or null. */
+  #pickTrap(event: TraceEvent): Trap | null {
+    const { server } = event;
+    if (event.event === 'send' && event.message.type === 'extent_request') {
+      const isSlow = (this.#schedule.clockRates[server] ?? 1) < SLOW_CLOCK_RATE;
+      return isSlow && this.#random.chance(POLL_TRAP_PROBABILITY)
+        ? this.#delayReports(server)
+        : null;
+    }
+    const isGranted = event.event === 'lease' && event.what === 'extended';
+    if (!isGranted || !this.#random.chance(TRAP_PROBABILITY)) return null;
+    const windowMs = event.lastsMs / HOLDER_SHARE;
+    const aimsAtMembers = this.#nemesis.hasChangingMembers && this.#random.chance(0.5);
+    return aimsAtMembers ? this.#hideChange(server, windowMs) : this.#isolate(server, windowMs);
   }
 
   #intercept(datagram: Datagram): boolean {
@@ -116,6 +132,37 @@ export class HeartbeatTraps {
         heldType === 'heartbeat'
           ? event.event === 'promise' && event.to !== event.server
           : event.event === 'lease' && event.what === 'ours' && event.server !== server,
+    };
+  }
+
+  /**
+   * Cuts the master off while it polls for a read. A client writes at its successor, and then reads
+   * at the old master. Only then do the reports arrive.
+   */
+  #delayReports(master: Uid): Trap {
+    const key = `trap${Math.round(this.#nemesis.world.nowMs)}`;
+    const ask = (server: Uid, question: RegisterOperation) => {
+      const options = { server, timeoutMs: ELECTION_MS, mayMove: false };
+      this.#nemesis.beginAction({ atMs: 0, do: 'ask', client: 'c0', question, options, key });
+    };
+    return {
+      lastsMs: POLL_TRAP_MS,
+      fateOf: ({ from, to, message }) => {
+        if (from !== master && to !== master) return 'passes';
+        if (message.type === 'extent') return this.#isSprung ? 'passes' : 'held';
+        return message.type === 'extent_request' ? 'passes' : 'dropped';
+      },
+      isSprungBy: (event) => {
+        if (event.event === 'lease' && event.what === 'ours' && event.server !== master) {
+          this.#nemesis.world.later(0, () => {
+            ask(event.server, { type: 'request', value: key });
+            ask(master, { type: 'read', isLocal: false });
+          });
+        }
+        return (
+          event.event === 'receive' && 'query' in event.message && event.message.query.endsWith(key)
+        );
+      },
     };
   }
 

@@ -83,15 +83,18 @@ class StoryWriter {
   readonly #timedCommands: { readonly atMs: number; readonly command: string }[];
 
   constructor(schedule: Schedule, variant: Variant, bugName: string | null) {
-    const { leases, heartbeats, store, leaderless, journal } = variant;
+    const { leases, heartbeats, leaseReads, store, leaderless, journal } = variant;
     const { seed, uids, founders, actions, clockRates, saveMs } = schedule;
     this.#hasLeases = leases;
     this.#bugName = bugName;
     const driftingUids = uids.filter((uid) => (clockRates[uid] ?? 1) !== 1);
+    const mayHaveMaster =
+      leases || schedule.mistaken.length > 0 || actions.some((action) => action.do === 'switch');
     const cluster = ['cluster', ...uids];
     if (store === true) cluster.push('of stores');
     if (leaderless === true) cluster.push('without a leader');
     if (leases) cluster.push(heartbeats === true ? 'with heartbeats' : 'with leases');
+    if (mayHaveMaster && leaseReads !== true) cluster.push('without lease reads');
     if (journal === true) cluster.push('with journals');
     if (founders !== undefined) cluster.push('with members', ...founders);
     if (driftingUids.length > 0)

@@ -219,15 +219,11 @@ export class StoryActions {
       );
     }
     const clockRates = parseClockRates(options, cluster);
-    const overstayers = serversThatMayOutlastLease({
-      uids: cluster,
-      clockRates,
-      actions: [],
-      faults: [],
-    });
     // Server names are a capital letter and optional digits, as in `with members A B2`.
     this.#founders = / with members((?: [A-Z]\d*)+)/.exec(options)?.[1]?.trim().split(' ') ?? null;
     this.#kind = parseKind(options, this.hasMembers);
+    const clocks = { uids: cluster, clockRates, actions: [], faults: [] };
+    const overstayers = serversThatMayOutlastLease(clocks, this.#kind.heartbeats);
     // `with leases for B` names the preferred master.
     this.#preferredMaster = / for ([A-Z]\d*)/.exec(options)?.[1] ?? null;
     const write = (text: string, stamp: Stamp, parts?: LineParts) =>
@@ -242,7 +238,13 @@ export class StoryActions {
       },
     });
     this.#endTurn = () => terminal.endTurn();
-    const checks = new Checks({ uids: cluster, clockRates, mayOutlastLease: overstayers });
+    const hasLeaseReads = this.#kind.leaseReads === true;
+    const checks = new Checks({
+      uids: cluster,
+      clockRates,
+      mayOutlastLease: overstayers,
+      hasLeaseReads,
+    });
     this.#checks = checks;
     this.#clients = this.#createClients();
     this.#world = new World({
@@ -255,6 +257,7 @@ export class StoryActions {
       overstayers,
       byHand: true,
       hasJournals: this.#kind.journal === true,
+      hasLeaseReads,
       trace: (event) => {
         this.events.push(event);
         this.#onEvent(event);
@@ -648,6 +651,8 @@ function parseKind(options: string, members: boolean): Kind {
     store: leaderless || options.includes('of stores'),
     leases: heartbeats || options.includes('with leases'),
     heartbeats,
+    // Unlike a server, a story must opt out, because stored stories have lease reads.
+    leaseReads: !options.includes('without lease reads'),
     members,
     journal: options.includes('with journals'),
   };

@@ -10,7 +10,7 @@ export const RENAMED_LAYERS = new Map([
   ['Levels', 'PeerProgress'],
 ]);
 /** The layers that an earlier story does not list. If you add one to a stack, name it here. */
-export const ADDED_LAYERS = ['LeaderTracking', 'WriteOrder'];
+export const ADDED_LAYERS = ['LeaderTracking', 'WriteOrder', 'ReadRounds', 'QuorumReads'];
 
 /** Matches the line that precedes a buffered message. An earlier story does not have it. */
 export const BUFFERED_LINE = /^\S+ \w+ +· +buffered .*\n(?: .*\n)*/;

@@ -49,6 +49,7 @@ const CLUSTER_PATTERN_PARTS = [
   `^cluster (${SERVERS_PATTERN})(`,
   '(?: of stores| without a leader)?',
   '(?: with (?:leases|heartbeats)(?: for [A-Z]\\d*)?)?',
+  '(?: without lease reads)?',
   '(?: with journals)?',
   '(?: with members(?: [A-Z]\\d*)+)?',
   '(?: clocks(?: [A-Z]\\d* [0-9.]+)+)?',
@@ -73,7 +74,9 @@ const SETUP_COMMANDS: readonly Command[] = [
   {
     // The syntax is too long for one line of the help, so it continues in the description.
     usage: 'cluster A B [of stores | without a leader] [with leases | heartbeats [for B]] …',
-    does: '… [with journals] [with members A] [clocks A 0.5 B 2] [seed 7]: creates the servers',
+    does:
+      '… [without lease reads] [with journals] [with members A] [clocks A 0.5 B 2] [seed 7]: ' +
+      'creates the servers',
     pattern: new RegExp(CLUSTER_PATTERN_PARTS.join('')),
     act: (story, uids, options, seed) => story.createCluster(uids, options, seed),
     offers: [

@@ -103,6 +103,8 @@ export interface MachineHost {
   readonly omitsSaveCounts?: boolean;
   /** Whether a server stops if a layer makes an invalid link, as a real one does. */
   readonly checksLinks?: boolean;
+  /** Whether the servers run with `--lease-reads`. */
+  readonly hasLeaseReads?: boolean;
   /** True time in milliseconds. */
   readonly nowMs: number;
   readonly trace: (event: TraceEvent) => void;
@@ -557,6 +559,7 @@ export class Machine {
       },
       random: () => random.next(),
       places: placeholderAddresses(this.members),
+      hasLeaseReads: world.hasLeaseReads ?? false,
       messenger: {
         send: (to, message) => this.#send(to, message),
         reply: (to, message) => this.#reply(to, message),

@@ -109,7 +109,7 @@ export class SmallMembersStoreReplica extends SmallReplica(MembersStoreReplica) 
 
 export class SmallMembersMasterStoreReplica extends SmallReplica(MembersMasterStoreReplica) {}
 
-class SmallHeartbeatStoreReplica extends SmallReplica(HeartbeatStoreReplica) {}
+export class SmallHeartbeatStoreReplica extends SmallReplica(HeartbeatStoreReplica) {}
 
 class SmallMembersHeartbeatStoreReplica extends SmallReplica(MembersHeartbeatStoreReplica) {}
 

@@ -58,6 +58,8 @@ export interface WorldOptions {
   readonly isUnfounded?: boolean;
   /** If true, each save appends to a journal. Otherwise it replaces the state file. */
   readonly hasJournals?: boolean;
+  /** If true, the servers run with `--lease-reads`. */
+  readonly hasLeaseReads?: boolean;
   /**
    * If true, a server stops if a layer makes an invalid link, as a real one does. A caller that
    * makes datagrams of its own must not set this: the check would blame a layer for their links.
@@ -88,6 +90,7 @@ export class World extends TrueTime implements MachineHost {
   replicaClass: ReplicaClass;
   skippedSaveSteps: readonly SkippableStep[];
   readonly hasJournals: boolean;
+  readonly hasLeaseReads: boolean;
   readonly isUnfounded: boolean;
   readonly checksLinks: boolean;
   readonly network: Network;
@@ -119,6 +122,7 @@ export class World extends TrueTime implements MachineHost {
     this.replicaClass = options.replicaClass;
     this.skippedSaveSteps = options.skippedSaveSteps ?? [];
     this.hasJournals = options.hasJournals ?? false;
+    this.hasLeaseReads = options.hasLeaseReads ?? false;
     this.isUnfounded = options.isUnfounded ?? false;
     this.checksLinks = options.checksLinks ?? false;
     this.trace = options.trace;

@@ -16,15 +16,15 @@
  * **An answer from memory needs a linearizable read.** A lagging server may not know the latest
  * members, and a partitioned server believes that all others are down. So before a server refuses a
  * change, or confirms one because the members are as requested already, it reads the chain as it
- * would for a client. That needs a quorum or a lease. Even then, a refusal is only provisional: the
- * chain does not record it, so a copy of the request may take effect before or after it.
+ * would for a client. Even then, a refusal is only provisional: the chain does not record it, so a
+ * copy of the request may take effect before or after it.
  *
  * **A change is complete** when it is chosen and a quorum of the new members has it on disk. Then
  * the removed servers may be shut down.
  *
  * **A master that is removed** first hands over its lease. If no remaining server can take the
  * lease, the new members must wait until the lease expires: a removed master that has not learned
- * of the change may still be serving reads from memory.
+ * of the change may still be serving lease reads.
  */
 
 import { isLease, type Link, parseRequestId, type RequestId } from '../../chain.ts';

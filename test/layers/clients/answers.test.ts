@@ -23,9 +23,13 @@ const UIDS = ['C', 'A', 'B'];
 
 /** A test harness around server C. The test plays the other servers and the clients. */
 class Harness extends ReplicaHarness {
-  constructor(replicaClass: ReplicaClass = PlainReplica, chain: Partial<ChainState> | null = null) {
+  constructor(
+    replicaClass: ReplicaClass = PlainReplica,
+    chain: Partial<ChainState> | null = null,
+    hasLeaseReads = false,
+  ) {
     const saved = { ...stateAfterDiskLoss('C', UIDS), instanceNumber: 3, votesFrom: 1, ...chain };
-    super(replicaClass, UIDS, chain === null ? null : saved);
+    super(replicaClass, UIDS, chain === null ? null : saved, { hasLeaseReads });
     this.replica.start();
   }
 
@@ -215,8 +219,8 @@ suite('A read', () => {
 });
 
 suite('A master', () => {
-  const startAsMaster = () => {
-    const server = new Harness(MasterReplica as unknown as ReplicaClass)
+  const startAsMaster = (hasLeaseReads = false) => {
+    const server = new Harness(MasterReplica as unknown as ReplicaClass, null, hasLeaseReads)
       .advance(1_000)
       .promise()
       .accept();
@@ -224,9 +228,24 @@ suite('A master', () => {
     return server;
   };
 
-  test('confirms a transfer to itself, and hands its lease over to another server', () => {
+  test('answers a read, and a transfer to itself, only once a link is chosen', () => {
+    const server = startAsMaster().read('1').ask('2', { type: 'transfer', requestId, to: 'C' });
+    const replyTypes = () => server.replies.map(({ type }) => type);
+    assert.deepEqual(replyTypes(), []);
+    server.accept();
+    assert.deepEqual(replyTypes(), ['value']);
+    server.accept();
+    assert.deepEqual(replyTypes(), ['value', 'transferred']);
+  });
+
+  test('refuses a read whose link is chosen after its lease has ended', () => {
+    const server = startAsMaster().read('1').advance(HOLDER_WINDOW_MS).accept();
+    assert.match(JSON.stringify(server.replies), /^\[{"type":"refused".*"isFinal":false}]$/);
+  });
+
+  test('with lease reads confirms a transfer to itself at once, and hands its lease over', () => {
     const transfer = (to: string) => ({ type: 'transfer', requestId, to }) as const;
-    const server = startAsMaster().ask('c1', transfer('C'));
+    const server = startAsMaster(true).ask('c1', transfer('C'));
     const [[, first] = []] = server.repliesByClient;
     assert.ok(first?.type === 'transferred' && first.leaseLeftMs > HOLDER_WINDOW_MS - 1_000);
     server.ask('c1', { type: 'read', requestId, isLocal: false });

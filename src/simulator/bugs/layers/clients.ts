@@ -192,6 +192,7 @@ export const CLIENT_BUGS = defineBugs(BASIC_CLUSTER, {
   'anybody-answers': {
     description:
       'a server that is not master tells clients what is chosen before the master knows it',
+    leaseReads: true,
     invariants: [INVARIANT.correctReplies],
     leases: true,
     replicaClass: class AnybodyAnswers extends MasterReplica {
