@@ -10,9 +10,12 @@
  * may miss a write that was confirmed in between. So the master runs one round at a time, and the
  * reads that arrive meanwhile wait for the next. The busier it is, the more reads share a round.
  *
- * **Only the master answers,** although the rule would let any server do so. A follower may learn of
- * a write before the master does. If that master has `--lease-reads`, it would then answer with an
- * older value than the follower has. This way, servers with and without the flag can be mixed.
+ * **Only the master answers,** although the rule would let any server do so. A follower may learn
+ * of a write before the master does. If that master has `--lease-reads`, it would then answer with
+ * an older value than the follower did. As it is, servers with and without the flag can be mixed.
+ *
+ * A follower of release 2.0 ignores a poll. While the master has such a peer, it reads through the
+ * chain.
  */
 
 import type { RequestId } from '../chain.ts';
@@ -92,8 +95,8 @@ export function ReadRounds<TBase extends Constructor<QuorumReads>>(Base: TBase) 
     }
 
     /**
-     * Any quorum will do. A server may report a vote that no other server has, and then die. To wait
-     * for that instance would block this round, and all later ones.
+     * Any quorum will do. A server may report a vote that no other server has, and then die. To
+     * wait for that instance would block this round, and all later ones.
      */
     protected override isReady(reports: readonly number[]): boolean {
       return super.isReady(reports.filter((report) => report <= this.instanceNumber));

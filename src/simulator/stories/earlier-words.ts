@@ -218,6 +218,9 @@ export const REWORDED: readonly (readonly [old: string | RegExp, current: string
   [/ applies it again in instance \d+$/gm, '$&: …'],
   [/(?<=is kept: )server \w+ votes in instance \d+, where/g, '…: $&'],
   [/(?<=this server)'s state before instance \d+ differs .*/g, '…state…'],
+
+  // Version 2.0 and earlier.
+  [/in\s+a\s+cluster\s+with\s+masters:/g, 'by a server with --lease-reads:'],
 ];
 
 /**
