@@ -119,7 +119,14 @@ test('the store benchmark reports latency, throughput, memory and restart time',
     assert.match(stdout, line);
   }
   const { subjects, nodes = [] } = report() as StoreReport;
-  for (const subject of ['floor', 'store', 'store http', 'read', 'read http'] as const) {
+  for (const subject of [
+    'floor',
+    'store',
+    'store http',
+    'read',
+    'read http',
+    'lease read http',
+  ] as const) {
     const figures = subjects[subject] ?? [];
     const clientCounts = figures.map(({ crowd }) => crowd);
     assert.deepEqual(clientCounts, STORE_CONCURRENCY_LEVELS);
