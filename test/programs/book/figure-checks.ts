@@ -261,7 +261,7 @@ export function testFigureLayout(open: Open, fileUrl: UrlOf): void {
     const page = await open(t, 'about:blank');
     await (await openFontSettings(page))(24);
     await page.goto(fileUrl(`${TUTORIAL}/failover.html`));
-    const box = await load(page.locator('.break-it'));
+    const box = await load(page.locator('.break-it').first());
     await box.locator('.switch').press('Enter');
     await box.locator('.verdict[data-state=failed]').waitFor();
     const [header, stage, verdict] = await Promise.all(
