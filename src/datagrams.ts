@@ -49,7 +49,7 @@ export function isForClients(type: string): boolean {
 
 /**
  * The field `protocolVersion` of a message between servers, which defaults to 1. It increases when
- * servers gain commands that older ones cannot execute.
+ * servers gain commands that older ones cannot execute, or questions that they do not answer.
  */
 export const PROTOCOL_VERSION = 3;
 

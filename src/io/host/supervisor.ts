@@ -144,6 +144,7 @@ export class Supervisor implements RunningServer {
       timers,
       linkCheck,
       leaseMs: options.leaseMs ?? null,
+      hasLeaseReads: options.hasLeaseReads ?? false,
       onLeaseLapsed: watchLapses(performance, onWarning),
       onEvent: (event) => this.#onEvent(event),
     });

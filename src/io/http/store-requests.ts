@@ -201,7 +201,7 @@ function failureReasonOf(result: PoolResult): string {
 
 /**
  * Runs a query of the store. The result is linearizable unless the URL has `?local`. A linearizable
- * query uses the master's lease or a quorum read, so it adds no entry to the log. Throws a
+ * query is a quorum read or a lease read, so it adds no entry to the log. Throws a
  * `HttpError` if `local` has an invalid value, or if no server returns a result.
  */
 export async function runQuery(context: RequestContext, queryText: string): Promise<FoundReply> {

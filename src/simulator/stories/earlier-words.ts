@@ -10,7 +10,13 @@ export const RENAMED_LAYERS = new Map([
   ['Levels', 'PeerProgress'],
 ]);
 /** The layers that an earlier story does not list. If you add one to a stack, name it here. */
-export const ADDED_LAYERS = ['LeaderTracking', 'WriteOrder', 'MemoryShares'];
+export const ADDED_LAYERS = [
+  'LeaderTracking',
+  'WriteOrder',
+  'MemoryShares',
+  'ReadRounds',
+  'QuorumReads',
+];
 
 /** Matches the line that precedes a buffered message. An earlier story does not have it. */
 export const BUFFERED_LINE = /^\S+ \w+ +· +buffered .*\n(?: .*\n)*/;
@@ -218,6 +224,9 @@ export const REWORDED: readonly (readonly [old: string | RegExp, current: string
   [/ applies it again in instance \d+$/gm, '$&: …'],
   [/(?<=is kept: )server \w+ votes in instance \d+, where/g, '…: $&'],
   [/(?<=this server)'s state before instance \d+ differs .*/g, '…state…'],
+
+  // Version 2.0 and earlier.
+  [/in\s+a\s+cluster\s+with\s+masters:/g, 'by a server with --lease-reads:'],
 ];
 
 /**
