@@ -93,7 +93,12 @@ test('the example state file has a correct checksum, and a server accepts it', (
 });
 
 test('the state file page lists every field of a state', () => {
-  const fields = ['checksum', ...Object.keys(stateAfterDiskLoss('A', ['A'])), 'saves'];
+  const fields = [
+    'checksum',
+    ...Object.keys(stateAfterDiskLoss('A', ['A'])),
+    'saves',
+    'storageIds',
+  ];
   fields.splice(fields.indexOf('promisedId'), 0, ...CHAIN_EXTENSIONS.keys());
   assert.deepEqual(firstColumn(readTable(STATE_FILE, 'fields')), fields);
 });
