@@ -63,7 +63,6 @@ import { MachineWarnings } from './node-machine-warnings.ts';
 import { NodeNetwork } from './node-network.ts';
 import { parseNodeName } from './node-options.ts';
 import { shareSignal } from './node-signal.ts';
-import { isKnownAsStrict } from './node-strict-mode.ts';
 
 const DEFAULT_TIMEOUT_MS = 10_000;
 /** The longest delay of Node's timers: about 25 days. */
@@ -147,7 +146,6 @@ class EmbeddedNode {
   readonly statuses = this.#createSubscribers<NodeStatus>('subscribeToStatus', keepChanges);
   readonly #host: NodeHost;
   readonly #machine: MachineDefinition;
-  readonly #checksMutation: boolean;
   readonly #warnings: MachineWarnings;
   readonly #clients: SessionPool;
   readonly #network: NodeNetwork;
@@ -179,7 +177,6 @@ class EmbeddedNode {
       onFailure: (error) => this.#fail(error),
     });
     const machine = defineMachine(options.machine);
-    this.#checksMutation = !isKnownAsStrict(machine);
     const warn = (warning: NodeError) => this.#host.warnOfProgram(warning);
     this.#warnings = new MachineWarnings(warn);
     this.#warnings.checkInitial(options.machine.initial);
@@ -225,7 +222,7 @@ class EmbeddedNode {
 
   async propose(command: unknown, options: ProposeOptions = {}): Promise<unknown> {
     checkCallOptions(options, ['timeoutMs', 'signal', 'requestId']);
-    const value = encodeCommand(command, this.#machine.version, this.#checksMutation);
+    const value = encodeCommand(command, this.#machine.version);
     this.#warnings.checkCommand(command);
     const answeredBefore = this.#answeredCalls;
     const { result, applied, isSent } = await (options.requestId === undefined

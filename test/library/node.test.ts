@@ -132,7 +132,7 @@ test('an equal new state raises the revision, and the same state does not', asyn
   }
 });
 
-test('any mutation gets the hint after one call of apply, in a state of any size', async (t) => {
+test('a node explains any mutation, whether the check finds it or the frozen state throws', async (t) => {
   const mutations: Record<string, (list: unknown[]) => unknown> = {
     push: (list) => list.push(1),
     pop: (list) => list.pop(),
@@ -144,19 +144,12 @@ test('any mutation gets the hint after one call of apply, in a state of any size
     define: (list) => Object.defineProperty(list, 'new', { value: 1 }),
     redefine: (list) => Object.defineProperty(list, 0, { value: 1 }),
     inherit: (list) => Object.setPrototypeOf(list, null),
+    pushAfterClone: (list) => list.push(structuredClone(list)),
   };
-  for (const text of ['x', 'x'.repeat(100_000)]) {
-    let calls = 0;
-    const apply = (state: unknown, name: string) => {
-      calls += 1;
-      return mutations[name]?.(state as []) as never;
-    };
-    const node = await (await prepareNodes(t, 'A')).start('A', { initial: [text, 'a'], apply });
-    calls = 0;
-    for (const name of Object.keys(mutations)) {
-      await assertFails(node.propose(name, PATIENT), 'APPLY_FAILED', /arguments are frozen/);
-    }
-    assert.equal(calls, Object.keys(mutations).length);
+  const apply = (state: unknown, name: string) => mutations[name]?.(state as []) as never;
+  const node = await (await prepareNodes(t, 'A')).start('A', { initial: ['x', 'a'], apply });
+  for (const name of Object.keys(mutations)) {
+    await assertFails(node.propose(name, PATIENT), 'APPLY_FAILED', /must return a changed copy$/);
   }
 });
 
@@ -231,8 +224,8 @@ test('an apply that fails leaves the state as it was, and the node running', asy
   const fails = (name: string, message: RegExp) =>
     assertFails(node.propose(name, PATIENT), 'APPLY_FAILED', message);
   assert.equal((await fails('throws', /sold out/)).cause, soldOut);
-  await fails('mutates', /not extensible.*frozen/);
-  await fails('rewrites', /read only.*frozen/);
+  await fails('mutates', /mutates state\.seats\.0/);
+  await fails('rewrites', /mutates state\./);
   await fails('typo', /\(reading 'length'\)$/);
   await fails('async', /must not be async$/);
   await fails('bare', /must return \{ state, result \}$/);

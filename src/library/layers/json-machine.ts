@@ -13,7 +13,7 @@ import {
   type MachineDefinition,
   splitCommand,
 } from './machine-definition.ts';
-import { checkForMutation } from './mutation-check.ts';
+import { applyChecked } from './mutation-check.ts';
 
 /** The length of a snapshot's pieces. */
 const PIECE_LENGTH = 8_000;
@@ -127,8 +127,9 @@ export class JsonMachine implements StateMachine {
       const command = freezeJson(JSON.parse(json), 'command').value;
       const apply = (...args: [unknown, unknown]) =>
         checkOutput(this.#definition.apply(...args, version));
-      if (checksMutation) checkForMutation(apply, this.state, command);
-      const output = apply(this.state, command);
+      const output = checksMutation
+        ? applyChecked(apply, this.state, command)
+        : apply(this.state, command);
       const { state, result } = freezeOutput(output);
       this.#definition.onApplied?.({ state: this.state, command, version, output });
       this.#state = state;

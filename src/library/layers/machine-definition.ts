@@ -67,8 +67,8 @@ export function checkOptionNames(options: object, names: readonly string[], path
 export interface EncodedCommand {
   readonly version: number;
   /**
-   * Whether the nodes must look for a mutation by `apply`. The proposer decides that, so that all
-   * nodes agree on the outcome, also in a replay.
+   * Whether the nodes must look for a mutation by `apply`. Before release 3.0, not every command
+   * had this mark, and one without it must keep its outcome.
    */
   readonly checksMutation: boolean;
   readonly json: string;
@@ -76,9 +76,9 @@ export interface EncodedCommand {
 
 /**
  * Encodes a command as the machine's version, `!` if `checksMutation`, a space and JSON:
- * `1 {"seat":"12A"}`. The format is stored, and cannot change. Throws `INVALID_COMMAND`.
+ * `1! {"seat":"12A"}`. The format is stored, and cannot change. Throws `INVALID_COMMAND`.
  */
-export function encodeCommand(command: unknown, version: number, checksMutation = false): string {
+export function encodeCommand(command: unknown, version: number, checksMutation = true): string {
   try {
     const json = JSON.stringify(freezeJson(command, 'command', MAX_VALUE_BYTES).value);
     const line = `${version}${checksMutation ? '!' : ''} ${json}`;

@@ -1,73 +1,131 @@
 /**
- * Finds out whether `apply` mutates its arguments. In strict mode, a frozen object throws at a
- * mutation. Outside it, the object ignores the mutation, and the command would succeed without its
- * effect. So such an `apply` first runs on proxies, which notice a mutation in any mode.
+ * Finds out whether `apply` mutates its arguments. A frozen object does not always throw at a
+ * mutation: outside strict mode, and under `Reflect.set`, it ignores it. The command would then
+ * succeed without its effect. So `apply` first runs on proxies, which notice every mutation.
  *
  * A proxy is made only for an object that `apply` reads, so the rest of a state costs no time.
+ *
+ * The output of that run cannot be kept, because `apply` can tell a proxy from a frozen object, as
+ * with `Object.isFrozen` or `util.inspect`. For the same reason, what `apply` sees of a proxy cannot
+ * change: it decides the outcomes of stored commands, and of those that earlier releases apply.
  */
 
-type Apply = (state: unknown, command: unknown) => void;
-
-/** Calls `apply` with stand-ins for frozen arguments. Throws a `TypeError` if it mutates one. */
-export function checkForMutation(apply: Apply, state: unknown, command: unknown): void {
-  const watcher = new Watcher();
-  let path: string | null = null;
+/** Applies a command to frozen arguments. Throws a `TypeError` if `apply` mutates one. */
+export function applyChecked<Output>(
+  apply: (state: unknown, command: unknown) => Output,
+  state: unknown,
+  command: unknown,
+): Output {
+  const run: Run = { proxies: new Map(), mutatedPath: null };
+  let hasThrown = false;
   try {
-    apply(watcher.watch(state, 'state'), watcher.watch(command, 'command'));
+    apply(watch(state, run, null, 'state'), watch(command, run, null, 'command'));
   } catch {
-    // Some functions, such as `structuredClone`, cannot work on a proxy.
-    if (watcher.mutatedPath === null) path = findMutationOfCopies(apply, state, command);
+    hasThrown = true;
   }
-  path ??= watcher.mutatedPath;
-  if (path !== null) throw new TypeError(`apply mutates ${path}: it must return a changed copy`);
+  if (run.mutatedPath !== null) throw mutationError(run.mutatedPath);
+  const output = apply(state, command);
+  // Some functions, such as `structuredClone` and `Object.freeze`, cannot work on a proxy.
+  if (hasThrown) checkOnCopies(apply, state, command);
+  return output;
 }
 
-/** Returns the name of the argument that `apply` has changed, or null. Copies the whole state. */
-function findMutationOfCopies(apply: Apply, state: unknown, command: unknown): string | null {
+/** Throws if `apply` changes mutable copies of its arguments. Copies the whole state. */
+function checkOnCopies(
+  apply: (state: unknown, command: unknown) => unknown,
+  state: unknown,
+  command: unknown,
+): void {
   const [stateText, commandText] = [JSON.stringify(state), JSON.stringify(command)];
   const [stateCopy, commandCopy] = [JSON.parse(stateText), JSON.parse(commandText)];
   apply(stateCopy, commandCopy);
-  if (JSON.stringify(stateCopy) !== stateText) return 'state';
-  return JSON.stringify(commandCopy) === commandText ? null : 'command';
+  if (JSON.stringify(stateCopy) !== stateText) throw mutationError('state');
+  if (JSON.stringify(commandCopy) !== commandText) throw mutationError('command');
 }
 
-class Watcher {
-  /** The first property that was to be changed. */
-  mutatedPath: string | null = null;
-  readonly #proxies = new Map<object, object>();
+function mutationError(path: string): TypeError {
+  return new TypeError(`apply mutates ${path}: it must return a changed copy`);
+}
 
-  /** Returns a primitive as it is, and for an object always the same proxy. */
-  watch(value: unknown, path: string): unknown {
-    if (typeof value !== 'object' || value === null) return value;
-    const proxy = this.#proxies.get(value) ?? this.#createProxy(value, path);
-    this.#proxies.set(value, proxy);
-    return proxy;
+/** One call of `apply` on proxies. */
+interface Run {
+  /** The proxy of each object that `apply` has read. */
+  readonly proxies: Map<object, object>;
+  /** The first property that was to be changed. */
+  mutatedPath: string | null;
+}
+
+type Key = string | symbol;
+
+/** Returns a primitive as it is, and for an object always the same proxy. */
+function watch(value: unknown, run: Run, parent: Watcher | null, key: Key): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  let proxy = run.proxies.get(value);
+  if (proxy === undefined) {
+    // The target is empty, because the proxy of a frozen target must return the target's children.
+    proxy = new Proxy(Array.isArray(value) ? [] : {}, new Watcher(value, run, parent, key));
+    run.proxies.set(value, proxy);
+  }
+  return proxy;
+}
+
+/** The traps of one proxy. They are methods, because a closure for each would double the cost. */
+class Watcher implements ProxyHandler<object> {
+  readonly #original: object;
+  readonly #run: Run;
+  /** Where `apply` has found the object. An argument has no parent, and its name as the key. */
+  readonly #parent: Watcher | null;
+  readonly #key: Key;
+
+  constructor(original: object, run: Run, parent: Watcher | null, key: Key) {
+    this.#original = original;
+    this.#run = run;
+    this.#parent = parent;
+    this.#key = key;
   }
 
-  #createProxy(original: object, path: string): object {
-    const get = (_: object, key: string | symbol) => {
-      const child: unknown = Reflect.get(original, key);
-      return typeof child === 'object' ? this.watch(child, `${path}.${String(key)}`) : child;
-    };
-    const refuse = (_: object, key: string | symbol): never => {
-      this.mutatedPath ??= `${path}.${String(key)}`;
-      throw new TypeError(`${this.mutatedPath} is frozen`);
-    };
-    // The target is empty, because the proxy of a frozen target must return the target's children.
-    return new Proxy(Array.isArray(original) ? [] : {}, {
-      get,
-      has: (_, key) => key in original,
-      ownKeys: () => Reflect.ownKeys(original),
-      getOwnPropertyDescriptor: (target, key) => {
-        if (!Object.hasOwn(original, key)) return undefined;
-        const isOrdinary = !Object.hasOwn(target, key); // all but the length of an array
-        const value = get(target, key);
-        return { value, writable: true, enumerable: isOrdinary, configurable: isOrdinary };
-      },
-      set: refuse,
-      defineProperty: refuse,
-      deleteProperty: refuse,
-      preventExtensions: () => false,
-    });
+  get(_target: object, key: Key): unknown {
+    return watch(Reflect.get(this.#original, key), this.#run, this, key);
+  }
+
+  has(_target: object, key: Key): boolean {
+    return key in this.#original;
+  }
+
+  ownKeys(): Key[] {
+    return Reflect.ownKeys(this.#original);
+  }
+
+  getOwnPropertyDescriptor(target: object, key: Key): PropertyDescriptor | undefined {
+    if (!Object.hasOwn(this.#original, key)) return undefined;
+    const isOrdinary = !Object.hasOwn(target, key); // all but the length of an array
+    const value = this.get(target, key);
+    return { value, writable: true, enumerable: isOrdinary, configurable: isOrdinary };
+  }
+
+  preventExtensions(): boolean {
+    return false;
+  }
+
+  set(_target: object, key: Key): never {
+    this.#refuse(key);
+  }
+
+  defineProperty(_target: object, key: Key): never {
+    this.#refuse(key);
+  }
+
+  deleteProperty(_target: object, key: Key): never {
+    this.#refuse(key);
+  }
+
+  #refuse(key: Key): never {
+    this.#run.mutatedPath ??= `${this.#path}.${String(key)}`;
+    throw new TypeError(`${this.#run.mutatedPath} is frozen`);
+  }
+
+  get #path(): string {
+    const key = String(this.#key);
+    return this.#parent === null ? key : `${this.#parent.#path}.${key}`;
   }
 }

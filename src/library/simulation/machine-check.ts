@@ -35,6 +35,8 @@ const JUMP_EXPONENTS = [4, 11] as const;
 const TRIALS = 40;
 /** How many characters of a command, state or result an error message shows. */
 const MAX_QUOTED_LENGTH = 300;
+/** This class looks for a mutation itself, once for each step. The nodes need not do it again. */
+const CHECKS_MUTATION = false;
 
 /** The user's options that are functions, and the machine's `initial` as the user wrote it. */
 export interface UserInput {
@@ -100,7 +102,7 @@ export class MachineCheck {
     };
     try {
       const command = this.#call(this.#input.command, below);
-      const encoded = encodeCommand(command, this.#definition.version);
+      const encoded = encodeCommand(command, this.#definition.version, CHECKS_MUTATION);
       this.#direct.addCommand(command);
       return encoded;
     } catch (cause) {
@@ -205,7 +207,7 @@ export class MachineCheck {
       ...this.#definition,
       apply: () => withFakeGlobals(this.#erraticFakes(), () => apply(state, command, version)),
     });
-    machine.apply(encodeCommand(null, version), 1);
+    machine.apply(encodeCommand(null, version, CHECKS_MUTATION), 1);
     const { applied } = machine.latest;
     if ('result' in applied) return { state: machine.state, result: applied.result };
     const what = `machine.apply failed: ${messageOf(applied.error)}`;

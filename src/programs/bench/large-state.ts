@@ -1,4 +1,4 @@
-/** Times the `apply` of a node on a table of 100,000 entries, in one object and in buckets. */
+/** Times what a node does for one command, with and without the check for mutation. */
 
 import { bucketOf, table } from '../../../test/examples/buckets.ts';
 import { JsonMachine } from '../../library/layers/json-machine.ts';
@@ -17,18 +17,40 @@ const flat = {
   apply: (state: object, [key, value]: [string, number]) => ({ state: { ...state, [key]: value } }),
 };
 
+const cloning = {
+  initial: buckets,
+  apply: (state: typeof buckets, command: [string, number]) =>
+    table.apply(state, structuredClone(command), 1),
+};
+
 for (const [name, options, commands] of [
-  ['in buckets', { ...table, initial: buckets }, 2_000],
-  ['in one object', flat, 20],
+  [
+    '10 entries in one object',
+    { ...flat, initial: Object.fromEntries(Object.entries(entries).slice(0, 10)) },
+    100_000,
+  ],
+  ['100,000 entries in buckets', { ...table, initial: buckets }, 2_000],
+  ['the same, with structuredClone(command)', cloning, 20],
+  ['100,000 entries in one object', flat, 10],
 ] as const) {
-  const definition = defineMachine(options);
-  const warnings = new MachineWarnings(console.warn);
-  const machine = new JsonMachine({ ...definition, onApplied: (step) => warnings.checkStep(step) });
-  const before = process.cpuUsage();
-  for (let index = 1; index <= commands; index += 1) {
-    machine.apply(encodeCommand([`key${index}`, -1], 1), index);
-  }
-  const { user, system } = process.cpuUsage(before);
-  const eachMs = (user + system) / 1_000 / commands;
-  console.log(`${name}: ${eachMs.toFixed(1)} ms of CPU time for a command`);
+  const [unchecked, checked] = [false, true].map((checksMutation) => {
+    const warnings = new MachineWarnings(console.warn);
+    const machine = new JsonMachine({
+      ...defineMachine(options),
+      onApplied: (step) => warnings.checkStep(step),
+    });
+    const applyAll = () => {
+      for (let index = 1; index <= commands; index += 1) {
+        machine.apply(encodeCommand([`key${index % 10}`, index], 1, checksMutation), index);
+      }
+    };
+    applyAll(); // warms up
+    const before = process.cpuUsage();
+    applyAll();
+    const { user, system } = process.cpuUsage(before);
+    return ((user + system) / 1_000 / commands).toPrecision(2);
+  });
+  console.log(
+    `${name}: ${Number(checked)} ms of CPU time, ${Number(unchecked)} ms without the check`,
+  );
 }

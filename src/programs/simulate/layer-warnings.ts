@@ -4,7 +4,6 @@
  * seed. Without a warning, the verdict would blame the protocol.
  */
 import { promiseHooks } from 'node:v8';
-import { callersOf } from '../../io/callers.ts';
 import { printFatalError, withStackIfUnexpected } from '../../io/cli/failure.ts';
 import { printProseOnStderr } from '../../io/cli/print-prose.ts';
 import { flushOutput, runProgram } from '../../io/cli/program.ts';
@@ -14,6 +13,7 @@ import { Machine } from '../../simulator/world/machine.ts';
 import { formatFrame } from '../../trace/checker/stack-frame.ts';
 import { shorten } from '../../trace/printable.ts';
 import { proseColumns } from '../../trace/wrap-columns.ts';
+import { callersOf } from './callers.ts';
 
 /** The kinds of slip, each with its consequence and its remedy. A kind gets one warning. */
 const ADVICE = {
@@ -84,7 +84,7 @@ export function warnIfCalledByLayer(
   callee: (...args: never[]) => unknown,
 ): void {
   if (reportedSlips.has(slip)) return;
-  const frames = callersOf(callee, Number.POSITIVE_INFINITY);
+  const frames = callersOf(callee);
   const isInReplica = frames.some((frame) => frame.getTypeName() === Machine.name);
   if (!isInReplica && !simulator.isImportingServer) return;
   // Ignore Node's own calls, such as `nextTick` in `console.log`. A promise that Node creates
