@@ -8,6 +8,7 @@ import { commandLine, npmScript, readPackageVersion, rewriteCommandsForNpx } fro
 import { checkNpmFlags } from './npm-flags.ts';
 import { exitIfOutputFails } from './redirected.ts';
 import { checkFlags, checkOperands } from './typos.ts';
+import { keepWhole } from './whole-paths.ts';
 
 /** The help text of the option `--key-file <FILE>`. */
 export const KEY_FILE_HELP = 'a private file with the shared key (or set PAXOS_KEY)';
@@ -20,6 +21,7 @@ const MAX_REASON_COLUMNS = 200;
  */
 export async function runProgram(main: (args: readonly string[]) => Promise<void>): Promise<void> {
   exitIfOutputFails();
+  keepWhole(import.meta.dirname);
   process.stdout.on('error', onStdoutClosed);
   try {
     await main(process.argv.slice(2));

@@ -16,7 +16,7 @@ export function keepWhole(path: string): void {
 
 /** Returns a pattern like `WORD_OR_CODE`, which also takes a path with spaces as one word. */
 export function wordOrPath(): RegExp {
-  const paths = [...givenPaths, '.', homedir(), tmpdir(), process.argv[1] ?? '.'];
+  const paths = [...givenPaths, '.', homedir(), tmpdir()];
   const names = paths
     .flatMap((path) => [path, followLinks(path)])
     .flatMap((path) => path.split(/[/\\]/))
