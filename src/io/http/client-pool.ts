@@ -30,6 +30,7 @@ export class ClientPool extends SessionPool {
    * A server answers clients even if it has lost its vote, or rejects this server because of its
    * flags, cluster file or storage id. So this server polls its peers, and then asks for their
    * status. A peer counts if it has a vote, and reports that it has just heard from this server.
+   * While this server waits, it sends no poll. A peer then counts if it answers, and has vouched.
    */
   ping(count: number, timeoutMs: number): Promise<ReadonlySet<Uid>> {
     const requestId = `${newClientId()}-1-1`; // CLIENT-INSTANCE-COUNTER
@@ -56,7 +57,10 @@ export class ClientPool extends SessionPool {
         const ownUid = this.ownServer?.uid ?? from;
         const silenceMs = from === ownUid ? 0 : (reply.heardMs[ownUid] ?? Number.POSITIVE_INFINITY);
         const hasVote = reply.rejoin === undefined && reply.waitsFor === undefined;
-        if (hasVote && silenceMs <= elapsedMs) responders.add(from);
+        const waitsFor = this.ownServer?.waitsFor() ?? [];
+        const isUp =
+          waitsFor.length > 0 ? !waitsFor.includes(from) : hasVote && silenceMs <= elapsedMs;
+        if (isUp) responders.add(from);
         if (responders.size === count) finish();
         return true;
       });

@@ -9,6 +9,9 @@ import type { Sample } from './histogram.ts';
 const REJECTED_HELP =
   'Malformed requests, responses with status 401, 403, 421 or 500, connections refused at the ' +
   'limit, and listener errors.';
+const PEER_UP_HELP =
+  '1 if the peer can vote with this server. While this server waits: 1 if the peer answers, and ' +
+  'has vouched for it.';
 
 /** Returns the body of `/metrics`. The metric names are stable, because dashboards use them. */
 export function formatMetrics(
@@ -19,7 +22,7 @@ export function formatMetrics(
   reached: ReadonlySet<Uid>,
 ): string {
   const { instanceNumber, master, leaseLeftMs, uptimeMs, hasLeases } = status;
-  const { reign, waiting, log } = status;
+  const { reign, waiting, log, waitsFor, rejoin } = status;
   const { usedBytes = 0, allowedBytes = 0 } = log ?? {};
   const isMaster = hasLeases && leaseLeftMs > 0 ? 1 : 0;
   const gauges: readonly (readonly [name: string, help: string, value: number])[] = [
@@ -35,6 +38,11 @@ export function formatMetrics(
       watchableFrom,
     ],
     ['paxos_is_master', '1 if this server is master.', isMaster],
+    [
+      'paxos_vote_suspended',
+      '1 while this server has no vote, because it waits for its peers or rejoins.',
+      waitsFor === undefined && rejoin === undefined ? 0 : 1,
+    ],
     ['paxos_knows_master', '1 if this server knows of a master.', master === null ? 0 : 1],
     [
       'paxos_master_seconds',
@@ -63,7 +71,7 @@ export function formatMetrics(
     ...gauges.map(([name, help, value]) => formatMetric(name, 'gauge', help, [['', value]])),
     formatMetric('paxos_http_rejected_total', 'counter', REJECTED_HELP, [['', rejected]]),
     formatMetric('paxos_http_requests_total', 'counter', 'Requests answered.', [...answered]),
-    formatMetric('paxos_peer_up', 'gauge', '1 if the peer can vote with this server.', peers),
+    formatMetric('paxos_peer_up', 'gauge', PEER_UP_HELP, peers),
     formatMetric('paxos_master_changes_total', 'counter', 'Elections that this server has seen.', [
       ['', masterChanges],
     ]),

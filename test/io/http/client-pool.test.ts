@@ -34,6 +34,20 @@ for (const [condition, fields, isCounted] of [
   });
 }
 
+test('ping at a waiting server counts the peers that answer and have vouched for it', async () => {
+  const pool = new ClientPool(
+    () => [...UIDS, 'D'],
+    () => 'A',
+    () => null,
+    (to, message) => {
+      const report = { ...message, type: 'status_report', heardMs: { A: null }, waitsFor: ['D'] };
+      if (to !== 'D') pool.receive(to, report as unknown as Reply);
+    },
+  );
+  pool.ownServer = { uid: 'A', pollPeers: () => {}, waitsFor: () => ['C'] };
+  assert.deepEqual([...(await pool.ping(4, 50))], ['A', 'B']);
+});
+
 test('a pool neither keeps nor reuses a session whose write a full store has refused', async () => {
   const refusal = { type: 'refused', why: 'full', master: null, isFinal: false, isFull: true };
   const pool = new ClientPool(

@@ -656,6 +656,7 @@ suite('the HTTP server', () => {
       'paxos_http_rejected_total 1',
       'paxos_http_asking 0',
       'paxos_is_master 0',
+      'paxos_vote_suspended 0',
       'paxos_knows_master 0',
       'paxos_master_changes_total 0',
       'paxos_http_request_duration_seconds_bucket{method="PUT",route="/kv/{key}",le="+Inf"} 1',
