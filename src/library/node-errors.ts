@@ -285,6 +285,14 @@ export function explainWarning(warning: ServerWarning, options: AdviceOptions): 
       return explainWait(warning, options);
     case 'rejoins':
       return new NodeError('STATE_LOST', `node ${uid} rejoins, because ${warning.why}`);
+    case 'invalid message': {
+      const { peer, type, why } = warning;
+      return new NodeError(
+        'NETWORK',
+        `node ${uid} rejects a message ${type === null ? '' : `"${type}" `}from ${peer}: ${why}. ` +
+          'Check that all nodes run the same release of this package',
+      );
+    }
     case 'keeps rejecting':
       return new NodeError(
         'NETWORK',

@@ -46,6 +46,7 @@ function causesOfRejections(source: string): ServerWarning[] {
 /** Returns a warning's kind, with the peer that it is about. Addresses are too many to remember. */
 function topicOf(warning: ServerWarning): string {
   if (warning.kind === 'still waiting' && warning.isAlone) return 'alone';
+  if (warning.kind === 'invalid message') return `${warning.kind} ${warning.peer} ${warning.type}`;
   if ('peer' in warning) return `${warning.kind} ${warning.peer}`;
   const isAboutPeer = 'source' in warning && UID.test(warning.source);
   return isAboutPeer ? `${warning.kind} ${warning.source}` : warning.kind;

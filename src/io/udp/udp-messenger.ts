@@ -19,6 +19,7 @@ import {
   MAX_DATAGRAM_BYTES,
   PROTOCOL_VERSION,
   parseDatagram,
+  schemaOf,
   UNKNOWN_TYPE,
   validateClusterName,
 } from '../../datagrams.ts';
@@ -138,7 +139,8 @@ export class UdpMessenger implements Messenger {
       if (rejected.startsWith(UNKNOWN_TYPE) && this.#rejectIfMisconfigured(arrival, asked)) return;
       if (decoded.isOtherCluster) this.#warnOfOtherCluster(source, fields);
       if (peer === null && asked !== undefined) this.#refuseAsRetryable(client, asked, rejected);
-      return this.#reject(source, rejected);
+      if (peer === null || decoded.isOtherCluster) return this.#reject(source, rejected);
+      return this.#rejectInvalidMessage(peer, fields, rejected);
     }
 
     const { seq, message } = decoded;
@@ -463,6 +465,13 @@ export class UdpMessenger implements Messenger {
     this.reply(client, { type: 'refused', requestId, why, master: null, isFinal: false });
   }
 
+  /** The fault is in one message, so this does not count towards a streak of rejections. */
+  #rejectInvalidMessage(peer: Uid, { type }: DatagramFields, why: string): void {
+    this.#reject(peer, why, /* isFromServer */ false);
+    const isKnownType = typeof type === 'string' && schemaOf(type) !== undefined;
+    this.#warn({ kind: 'invalid message', peer, type: isKnownType ? type : null, why });
+  }
+
   #reject(from: string, why: string, isFromServer = this.#transport.addressBook.has(from)): void {
     if (this.#receiver === null) return; // a server's trace must begin with its start event
     this.#turns.traceThrottled({ event: 'reject', from, why });
@@ -525,6 +534,13 @@ export type NetworkWarning =
    * address with which it would listen on every network.
    */
   | { readonly kind: 'loopback'; readonly why: string; readonly wildcard: string }
+  /** A peer's message does not match its schema. `type` is null if it has none here. */
+  | {
+      readonly kind: 'invalid message';
+      readonly peer: Uid;
+      readonly type: string | null;
+      readonly why: string;
+    }
   /** All recent messages of a server were rejected: the last for `why`. */
   | { readonly kind: 'keeps rejecting'; readonly source: string; readonly why: string };
 

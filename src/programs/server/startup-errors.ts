@@ -159,6 +159,15 @@ export function adviceForWarning(warning: ServerWarning, options: AdviceOptions)
       return adviceWhileWaiting(warning, options);
     case 'rejoins':
       return [`${options.uid} starts again to rejoin, because ${warning.why}`];
+    case 'invalid message': {
+      const { peer, type, why } = warning;
+      return [
+        `${options.uid} rejects a message ${type === null ? '' : `"${type}" `}from ${peer}: ${printable(why)}`,
+        type === null
+          ? `${peer} runs code that ${options.uid} lacks, such as a layer or a later release.`
+          : `Correct the layer that sends it at ${peer}, or its schema. Give all servers the same code.`,
+      ];
+    }
     case 'keeps rejecting':
       return [
         `${options.uid} ignores every message from ${warning.source}: ${printable(warning.why)}`,

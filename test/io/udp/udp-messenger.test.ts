@@ -14,6 +14,7 @@ import { createSharedKey, NO_AUTHENTICATION } from '../../../src/io/udp/envelope
 import { Fragmenter, SAFE_DATAGRAM_BYTES } from '../../../src/io/udp/fragmentation.ts';
 import { MemberTracker } from '../../../src/io/udp/member-tracker.ts';
 import { openSocket, SEND_BUFFER_BYTES } from '../../../src/io/udp/open-socket.ts';
+import { RejectionStreaks } from '../../../src/io/udp/rejection-streaks.ts';
 import {
   isShortEnough,
   type MessengerOptions,
@@ -504,6 +505,28 @@ test('a messenger reports a cluster mismatch even if the message type is unknown
   await waitForEvents('reject', 1);
   const names = { theirs: 'A B with a store', ours: 'A B' };
   assert.deepEqual(warnings, [{ kind: 'other cluster', source: 'B', ...names }]);
+});
+
+test("a messenger reports a peer's invalid message by type and field, and as no streak", async (t) => {
+  const peer = await openPeer(t);
+  const warnings: unknown[] = [];
+  const onWarning = (warning: unknown) => warnings.push(warning);
+  const { port, waitForEvents } = await openA(t, `${HOST}:${peer.port}`, { onWarning });
+  const streak = t.mock.method(RejectionStreaks.prototype, 'add');
+  peer.send(port, JSON.stringify({ ...HELLO, digest: 5, cluster: 'A B' }));
+  await waitForEvents('reject', 1);
+  peer.send(port, JSON.stringify({ type: 'sync', cluster: 'A B' }));
+  await waitForEvents('reject', 2);
+  const invalid = { kind: 'invalid message', peer: 'B' };
+  assert.deepEqual(warnings, [
+    {
+      ...invalid,
+      type: 'sync_request',
+      why: 'invalid digest: expected a string of 8 lowercase hex digits, got 5',
+    },
+    { ...invalid, type: null, why: 'unknown type "sync": did you mean "sync_request"?' },
+  ]);
+  assert.equal(streak.mock.callCount(), 0);
 });
 
 test('a messenger with isLoopbackOnly reassembles a fragmented message', async (t) => {
