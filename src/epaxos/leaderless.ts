@@ -33,6 +33,7 @@ import type {
   Promised,
 } from '../messages.ts';
 import type { ReplicaEvent } from '../replica-events.ts';
+import type { FailedField } from '../store/messages/messages.ts';
 import { IMPLAUSIBLE_PREFIX } from '../validation/plausibility.ts';
 import { EPAXOS_EVENT, reportOf, type SlowPathReason } from './events.ts';
 import { type LeaderlessInstance, NEXT_STEP, type PreAcceptVerdict } from './instance.ts';
@@ -123,7 +124,8 @@ export class Leaderless extends Instances {
     }
     const chosen = this.findInstance(instanceNumber)?.chosen ?? null;
     if (chosen !== null) {
-      if (isRequest) return this.#sendCommit([from], instanceNumber, chosen);
+      if (isRequest)
+        return this.#sendCommit([from], instanceNumber, chosen, this.failedFieldOf([chosen]));
       return this.traceIgnored(instanceNumber, 'this instance is closed');
     }
     const implausibility = this.getOrCreateInstance(instanceNumber).whyImplausible(message);
@@ -325,6 +327,11 @@ export class Leaderless extends Instances {
   /** Throws if this server could not execute a new link. Called before the link is saved. */
   protected checkApplicable(_link: Link): void {}
 
+  /** Returns the field `failed` of a message with these chosen links, if it needs one. */
+  protected failedFieldOf(_links: readonly Link[]): FailedField {
+    return {};
+  }
+
   /** Called periodically, to tell the peers the latest instances that this server knows. */
   protected onHeartbeatTimer(): void {}
 
@@ -507,10 +514,15 @@ export class Leaderless extends Instances {
     this.conflictIndex.removeUnexecuted(number);
   }
 
-  #sendCommit(to: readonly Uid[], instanceNumber: number, link: EpaxosLink): void {
+  #sendCommit(
+    to: readonly Uid[],
+    instanceNumber: number,
+    link: EpaxosLink,
+    failed: FailedField = {},
+  ): void {
     const others = to.filter((uid) => uid !== this.uid);
     if (others.length === 0) return;
-    this.environment.messenger.send(others, { type: 'commit', instanceNumber, link });
+    this.environment.messenger.send(others, { type: 'commit', instanceNumber, link, ...failed });
   }
 
   #sendNack(to: Uid, nack: Nack): void {

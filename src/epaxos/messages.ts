@@ -8,7 +8,7 @@
 
 import { isCount, isLinkId, isPositiveInteger, isValue, LINK_VALIDATORS } from '../fields.ts';
 import { MESSAGE_SCHEMAS, type MessagesOf, PEER_SCHEMAS } from '../messages.ts';
-import { MAX_VOTERS } from '../store/messages/messages.ts';
+import { isFailedUpdates, MAX_VOTERS } from '../store/messages/messages.ts';
 import { withExpectedText } from '../validation/mismatch.ts';
 import {
   isEither,
@@ -66,7 +66,7 @@ export const LEADERLESS_MESSAGE_SCHEMAS = {
   /** The answer to `pre_accept`: the owner's dependencies plus those that the sender knows. */
   pre_accepted: { ...instanceFields, after: isDependencyList },
   /** Announces the committed value of an instance. */
-  commit: { ...instanceFields, link: isValidEpaxosLink },
+  commit: { ...instanceFields, link: isValidEpaxosLink, failed: orMissing(isFailedUpdates) },
   /** Asks which instances write a key or a lock, before a server answers a read of it. */
   writers_request: {
     ...readFields,

@@ -124,6 +124,7 @@ export function describeSentStoreMessage(message: PeerMessage): LineText | null 
 export function describeStoreReply(message: Reply): LineText | null {
   switch (message.type) {
     case 'answered': {
+      if (message.isIdReused) return { before: 'no effect: another command has used this id' };
       const answers = splitAnswer(message).map(({ answer }) => answer);
       return answers.length > 0
         ? describeAnswers(answers)

@@ -55,7 +55,8 @@ for (const [Replica, asChosen] of [
       }
     });
 
-    test('replays a stored log in which an unknown command has failed', () => {
+    /** Returns a server that has let an unknown command fail, as release 1.22 did. */
+    function runEarlierRelease(): ReplicaHarness {
       class EarlierReplica extends (Replica as typeof StoreReplica) {
         protected override checkApplicable(): void {}
       }
@@ -64,6 +65,30 @@ for (const [Replica, asChosen] of [
         earlier.replica.receive('B', asChosen(command, index + 1));
       }
       earlier.wait(500);
+      return earlier;
+    }
+
+    test('catches up past an unknown command that has failed at the sender', () => {
+      const sender = start(Replica, runEarlierRelease().saved);
+      const proposalId = { number: 2, uid: 'C' };
+      for (const instanceNumber of Replica === LeaderlessReplica ? [2, 5] : [1]) {
+        sender.replica.receive('C', { type: 'prepare', instanceNumber, proposalId });
+      }
+      const receiver = start(Replica);
+      for (const message of sender.sent) {
+        if (message.type === 'links' || message.type === 'commit')
+          receiver.replica.receive('B', message);
+      }
+      assert.equal(receiver.replica.digest, sender.replica.digest);
+    });
+
+    test('stops at an unknown command that its message does not list as failed', () => {
+      const message = { ...asChosen('rename a b', 1), failed: ['B-0123abcd-2'] };
+      assert.throws(() => start(Replica).replica.receive('B', message), UpgradeNeededError);
+    });
+
+    test('replays a stored log in which an unknown command has failed', () => {
+      const earlier = runEarlierRelease();
       assert.equal(start(Replica, earlier.saved).replica.digest, earlier.replica.digest);
       if (Replica !== LeaderlessReplica) return;
       assert.deepEqual([...rescueLeaderlessKeys([earlier.saved]).commands], ['set a 1']);

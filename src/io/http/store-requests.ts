@@ -69,6 +69,9 @@ export async function sendCommand(
   const { patienceMs, replica } = context;
   const request = { type: 'request', value: command, ...fields } as const;
   if (requestId === null) return sendWrite(context, request, patienceMs);
+  // No server would answer.
+  if (replica.isAnswerForgotten?.(requestId))
+    return { outcome: 'unknown', lastWord: FORGOTTEN_MESSAGE, requestId };
   const deadlineMs = performance.now() + patienceMs;
   const { since } = parseRequestId(requestId);
   if (since > (replica.reached ?? replica.instanceNumber)) {

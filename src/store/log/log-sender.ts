@@ -102,7 +102,13 @@ export function LogSender<TBase extends Constructor<Log & CatchUp>>(Base: TBase)
       }
       let first = peerInstance;
       for (const links of datagrams) {
-        const message = { type: 'links', instanceNumber, first, links } as const;
+        const message = {
+          type: 'links',
+          instanceNumber,
+          first,
+          links,
+          ...this.failedFieldOf(links),
+        } as const;
         first += links.length;
         this.environment.messenger.send([peer], first < until ? { ...message, until } : message);
       }

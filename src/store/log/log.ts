@@ -36,7 +36,7 @@ import { isRecord } from '../../validation/shapes.ts';
 import { budgetBytes, LINK_BYTES, MEMORY_BUDGETS } from '../machine/memory.ts';
 import type {} from '../messages/events.ts'; // declares the events that it traces
 import { applyLink } from '../messages/links.ts';
-import { MAX_PART_BYTES } from '../messages/messages.ts';
+import { type FailedField, MAX_PART_BYTES } from '../messages/messages.ts';
 import { type LinkBlocks, LinkList } from './link-list.ts';
 import {
   combineDigests,
@@ -171,6 +171,11 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
      * Not called during replay, so that every stored log still opens.
      */
     protected checkApplicable(_link: Link): void {}
+
+    /** Returns the field `failed` of a message with these chosen links, if it needs one. */
+    protected failedFieldOf(_links: readonly Link[]): FailedField {
+      return {};
+    }
 
     /** Applies the link chosen in this instance. Also called during replay at startup. */
     protected apply(_link: Link, _instanceNumber: number): void {}

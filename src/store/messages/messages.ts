@@ -150,17 +150,25 @@ withExpectedText('an array of one or more links', isNonEmptyLinkList, isLinkList
 const pollFields = { instanceNumber: isPositiveInteger, question: isLinkId };
 const proposalFields = { instanceNumber: isPositiveInteger, proposalId: isProposalId };
 
+/**
+ * Validates the ids of a message's updates that the sender has applied as unknown commands. Release
+ * 1.22 let such a command fail. The receiver must do the same, and needs no upgrade for it.
+ */
+export const isFailedUpdates = isListOf(isLinkId);
+export type FailedField = Pick<LinksMessage, 'failed'>;
+
 export const STORE_PEER_SCHEMAS = {
   /**
    * Consecutive links for a lagging server, starting at instance `first`. `instanceNumber` is the
    * instance that the sender has reached. If `until` is set, further messages carry the remaining
-   * links before instance `until`.
+   * links before instance `until`. For `failed`, see `isFailedUpdates`.
    */
   links: {
     instanceNumber: isPositiveInteger,
     first: isPositiveInteger,
     links: isNonEmptyLinkList,
     until: orMissing(isPositiveInteger),
+    failed: orMissing(isFailedUpdates),
   },
   /** Requests the part at `offset` of the snapshot taken at instance `of`. */
   snapshot_request: { instanceNumber: isPositiveInteger, of: isPositiveInteger, offset: isCount },
@@ -256,7 +264,8 @@ export const STORE_REPLY_SCHEMAS = {
   /**
    * The answer to a command, which was chosen in this instance. Leaderless mode sets `isVersion`:
    * `instanceNumber` is then the version that the command gave its keys. `commandHash` tells which
-   * command took effect under this request id: see `client-table.ts`. The reply to a group
+   * command took effect under this request id: see `client-table.ts`. `isIdReused` is set if the
+   * server sees that it was another command than the one that has just come. The reply to a group
    * has the answers of its `writes`, with null for one that is forgotten: see `groups.ts`.
    */
   answered: {
@@ -264,6 +273,7 @@ export const STORE_REPLY_SCHEMAS = {
     answer: isShortText,
     isVersion: orMissing(isBoolean),
     commandHash: orMissing(isCount),
+    isIdReused: orMissing(isBoolean),
     writes: orMissing(isListOf(orNull(isWriteAnswer), MAX_GROUP_WRITES)),
   },
   /** The result of a query. `isCurrent` is false if it may be stale. */

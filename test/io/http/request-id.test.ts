@@ -40,3 +40,12 @@ test('a server without a quorum does not call an instance that it lacks invalid'
   const server = await startHttpFixture(t, { uids: ['A', 'B', 'C'], limits: { patienceMs: 100 } });
   await server.assertExchanges(['PUT /kv/a x', idSince(5), /^503 .*"outcome":"unknown"/]);
 });
+
+test('a retry whose answer is forgotten gets its 503 without waiting for the timeout', async (t) => {
+  const server = await startHttpFixture(t, { limits: { patienceMs: 3_600_000 } });
+  await server.assertExchanges(
+    ['PUT /kv/a x', idSince(1), 201],
+    ['PUT /kv/b x', { 'request-id': '00000000000000aa-1-2' }, 201],
+    ['PUT /kv/a x', idSince(1), /^503 .*no longer remembers/],
+  );
+});
