@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freeTcpPort, startHttpCluster, UIDS } from '../../support/http-cluster.ts';
-import { LOOPBACK, prepareCluster } from '../../support/processes.ts';
+import { prepareCluster } from '../../support/processes.ts';
 
 test("the survivors' metrics show a killed master, and the election after it", async (t) => {
   const http = await startHttpCluster(t, /* master */ true);
@@ -33,7 +33,7 @@ test("a waiting server's metrics show that it has no vote, and only the absent p
   ]);
   let text = '';
   while (!text.includes('paxos_peer_up{peer="A"} 1')) {
-    text = await (await fetch(`http://${LOOPBACK}:${port}/metrics`)).text();
+    text = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
   }
   assert.match(text, /^paxos_peer_up\{peer="C"\} 0$/m);
   assert.match(text, /^paxos_vote_suspended 1$/m);
