@@ -9,6 +9,7 @@ import { printProseOnStderr } from '../../io/cli/print-prose.ts';
 import { flushOutput, runProgram } from '../../io/cli/program.ts';
 import { simulator } from '../../simulator/world/importing-server.ts';
 import { DiskError, InjectedCrashError } from '../../simulator/world/injected-faults.ts';
+import { namesOfLayers } from '../../simulator/world/layer-names.ts';
 import { Machine } from '../../simulator/world/machine.ts';
 import { formatFrame } from '../../trace/checker/stack-frame.ts';
 import { shorten } from '../../trace/printable.ts';
@@ -106,17 +107,6 @@ function warnOfMissedStart(replica: object): void {
   const owners = namesOfLayers(replica, mayMissStart).join(' or ');
   if (owners !== '')
     warn('missed start', `the method start of ${owners} has not called super.start()`);
-}
-
-/** Returns the names of the layers whose prototypes match. Also tests the replica's own fields. */
-function namesOfLayers(replica: object, matches: (layer: object) => boolean): string[] {
-  const names: string[] = [];
-  for (let layer = replica; 'start' in Object.getPrototypeOf(layer); ) {
-    // A field belongs to the replica itself, whichever layer declares it.
-    if (matches(layer)) names.push((layer !== replica && layer.constructor.name) || 'a layer');
-    layer = Object.getPrototypeOf(layer);
-  }
-  return names;
 }
 
 /** Tests whether a layer has a `start` that does not begin with `super.start()`. */

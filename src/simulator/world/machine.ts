@@ -50,6 +50,7 @@ import { Random } from './random.ts';
 import { recordAfterFounding, type ServerFiles, viewDirectory } from './server-files.ts';
 import { claimAsSeen, filesAsSeen, peerFilesAsSeen } from './skipped-trust-rules.ts';
 import type { TimerEntry } from './timer-queue.ts';
+import { checkMessage } from './wire-check.ts';
 
 export type ReplicaClass = new (
   uid: Uid,
@@ -105,7 +106,7 @@ export interface MachineHost {
   readonly isUnfounded?: boolean;
   /** Whether states and datagrams have no save counts, so that no state can seem to go back. */
   readonly omitsSaveCounts?: boolean;
-  /** Whether a server stops if a layer makes an invalid link, as a real one does. */
+  /** Whether a server stops if a layer makes an invalid link, or sends an invalid message. */
   readonly checksLinks?: boolean;
   /** Whether the servers run with `--lease-reads`. */
   readonly hasLeaseReads?: boolean;
@@ -412,7 +413,7 @@ export class Machine {
     const { message, cluster, storageIds } = datagram;
     const clusterMismatch = validateClusterName(cluster, this.#replica?.cluster ?? '');
     if (clusterMismatch !== null) return clusterMismatch;
-    if (!fitsOnTheWire(message)) return NUMBER_TOO_LARGE;
+    if (exceedsNumberLimit(message)) return NUMBER_TOO_LARGE;
     if (storageIds === undefined || this.#world.skippedSaveSteps.includes('storage ids'))
       return null;
     const claim = claimAsSeen(storageIds, this.#world.skippedSaveSteps);
@@ -654,8 +655,17 @@ export class Machine {
     };
   }
 
-  #send(to: readonly Uid[], message: PeerMessage): void {
-    this.#activeLinkCheck?.checkMessage(message);
+  /** Returns a message as it leaves. Throws if a real receiver would reject it. */
+  #checkMessage<Sent extends Message>(kind: 'peer' | 'reply', message: Sent): Sent {
+    // After a forgery, a correct server can exceed the limit for numbers. Its peers reject that.
+    if (!this.#world.checksLinks || this.#replica === null || exceedsNumberLimit(message))
+      return message;
+    return checkMessage(this.#replica, kind, message);
+  }
+
+  #send(to: readonly Uid[], sent: PeerMessage): void {
+    this.#activeLinkCheck?.checkMessage(sent);
+    const message = this.#checkMessage('peer', sent);
     if (this.#hasSavedThisTurn) this.#crashIfPendingAt('save and send');
     this.#seq += 1;
     this.#afterSaves(() => this.#world.beforeSend(this, message));
@@ -682,7 +692,8 @@ export class Machine {
     }
   }
 
-  #reply(to: ClientAddress, message: Reply): void {
+  #reply(to: ClientAddress, sent: Reply): void {
+    const message = this.#checkMessage('reply', sent);
     if (this.#hasSavedThisTurn) this.#crashIfPendingAt('save and send');
     this.#seq += 1;
     const answer = { from: this.uid, seq: this.#seq, message };
@@ -728,9 +739,9 @@ export function placeholderAddresses(uids: readonly Uid[]): Record<Uid, string> 
   return Object.fromEntries(uids.map((uid) => [uid, `${uid.toLowerCase()}.example:1234`]));
 }
 
-/** Tests whether the message's numbers are within the limit of the wire format. */
-function fitsOnTheWire(message: Message): boolean {
-  if (!isPeerMessage(message)) return true;
+/** Tests whether the message's numbers are above the limit of the wire format. */
+function exceedsNumberLimit(message: Message): boolean {
+  if (!isPeerMessage(message)) return false;
   const number = isInstanceMessage(message) ? highestNumberIn(message) : 0;
-  return Math.max(number, message.instanceNumber) <= MAX_NUMBER;
+  return Math.max(number, message.instanceNumber) > MAX_NUMBER;
 }

@@ -65,8 +65,9 @@ export interface WorldOptions {
   /** If true, the servers run with `--lease-reads`. */
   readonly hasLeaseReads?: boolean;
   /**
-   * If true, a server stops if a layer makes an invalid link, as a real one does. A caller that
-   * makes datagrams of its own must not set this: the check would blame a layer for their links.
+   * If true, a server stops if a layer makes an invalid link, as a real one does, or sends a message
+   * that a real receiver would reject. A caller that makes datagrams of its own must not set this:
+   * the check would blame a layer for their links.
    */
   readonly checksLinks?: boolean;
 }

@@ -1,0 +1,39 @@
+/**
+ * Validates what a simulated server sends, as the socket of a real receiver does. The simulated
+ * network passes objects, so it would deliver a message that no real server or client takes.
+ */
+import type { Message } from '../../messages.ts';
+import type { ReplicatedValue } from '../../replicated-value.ts';
+import { decodeDatagram, encodeDatagram, MESSAGE_SCHEMAS } from '../../trace/all-datagrams.ts';
+import { namesOfLayers } from './layer-names.ts';
+
+/**
+ * Returns a message as its receiver gets it: without the fields that its schema lacks. Throws if
+ * the receiver would reject it. `kind` says whether it goes to a peer or to a client.
+ */
+export function checkMessage<Sent extends Message>(
+  sender: ReplicatedValue,
+  kind: 'peer' | 'reply',
+  message: Sent,
+): Sent {
+  const decoded = decodeDatagram(encodeDatagram(0, message), sender.knownServers);
+  if ('rejected' in decoded) fail(sender, message, decoded.rejected);
+  if (!Object.hasOwn(MESSAGE_SCHEMAS[kind], message.type)) {
+    fail(sender, message, `its schema is not in MESSAGE_SCHEMAS.${kind}`);
+  }
+  // Simulated servers share their links, which makes them faster.
+  const isWhole = Object.keys(decoded.message).length === Object.keys(message).length;
+  return isWhole ? message : (decoded.message as Sent);
+}
+
+function fail(sender: ReplicatedValue, { type }: Message, why: string): never {
+  const buildsIt = (layer: object) =>
+    layer !== sender &&
+    `${layer.constructor}`.replace(/\s/g, '').replaceAll("'", '"').includes(`type:"${type}"`);
+  const layers = namesOfLayers(sender, buildsIt).join(' or ');
+  const origin = layers === '' ? '' : ` of the layer ${layers}`;
+  const error = new Error(`a real receiver would reject the message "${type}"${origin}: ${why}`);
+  // The remaining frames lead to the line that sends the message.
+  error.stack = (error.stack ?? '').replace(/\n.*src[\\/]simulator[\\/].*/g, '');
+  throw error;
+}
