@@ -53,6 +53,6 @@ test('a simulated server gets a message without the fields that its schema lacks
 
 test('a seed fails if a layer sends an invalid message', () => {
   const broken = layerThatRuns(sync('digest: 5'));
-  const { violation } = run(generateScheduleFor({}, 1, 3, 5), { broken });
+  const { violation } = run(generateScheduleFor({}, 1, 3, 5), { leases: false, broken });
   assert.match(violation?.why ?? '', /of the layer Sloppy.*invalid digest/);
 });
