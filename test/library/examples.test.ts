@@ -12,6 +12,15 @@ import { run, temporaryDirectory } from '../support/processes.ts';
 
 type JobNode = Parameters<typeof runJobs>[0];
 
+/** Resolves with the fencing token of the first of these nodes that is master. */
+function tokenOf(nodes: readonly Pick<JobNode, 'subscribeToStatus'>[]): Promise<number> {
+  return new Promise((resolve) => {
+    for (const node of nodes) {
+      node.subscribeToStatus(({ isMaster, masterSince }) => isMaster && resolve(masterSince ?? 0));
+    }
+  });
+}
+
 test('the chat prints each message once, and is recovered from one node, twice', async (t) => {
   const { cluster, start } = await prepareNodes(t);
   const stateDirectory = join(temporaryDirectory(t), 'state');
@@ -23,6 +32,7 @@ test('the chat prints each message once, and is recovered from one node, twice',
   for (const text of ['one', 'two']) await b.propose(text, PATIENT);
   await hasPrinted;
   assert.deepEqual(printed, ['one', 'two']);
+  let token = await tokenOf([a, b]);
   await Promise.all([a.close(), b.close()]);
 
   const rescue = await run('src/programs/rescue/rescue.ts', stateDirectory, '--export');
@@ -42,6 +52,9 @@ test('the chat prints each message once, and is recovered from one node, twice',
       await nodes[0]?.propose(text, PATIENT);
       messages.push(text);
       assert.deepEqual(await nodes[1]?.read(PATIENT), messages);
+      const oldToken = token;
+      token = await tokenOf(nodes);
+      assert.ok(token > oldToken, 'the new cluster repeats no fencing token');
     } finally {
       await Promise.all(nodes.map((node) => node.close()));
     }

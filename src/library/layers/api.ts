@@ -164,8 +164,8 @@ export interface NodeStatus {
   /** The `uid` of the master, or null if this node knows of none. */
   readonly master: string | null;
   /**
-   * The instance in which the master took over. A later master has a higher one, so it is a fencing
-   * token. It is null without a master, and on a follower that has not seen the election.
+   * A fencing token: a later master has a higher one, also in a new cluster. It needs 64 bits. It is
+   * null without a master, and on a follower that has not seen the election.
    */
   readonly masterSince: number | null;
   readonly isMaster: boolean;

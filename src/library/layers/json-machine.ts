@@ -1,6 +1,6 @@
 /** `JsonMachine`: adapts a user's machine, a value and a function, to the store's interface. */
 
-import { isPositiveInteger } from '../../fields.ts';
+import { isCount, isPositiveInteger } from '../../fields.ts';
 import { MAX_ANSWER_LENGTH, type StateMachine } from '../../store/machine/state-machine.ts';
 import { isPromise } from '../../validation/built-ins.ts';
 import { isRecord } from '../../validation/shapes.ts';
@@ -14,6 +14,7 @@ import {
   splitCommand,
 } from './machine-definition.ts';
 import { applyChecked } from './mutation-check.ts';
+import { parseFloor } from './token-floor.ts';
 
 /** The length of a snapshot's pieces. */
 const PIECE_LENGTH = 8_000;
@@ -51,6 +52,8 @@ interface Trailer {
   readonly revision: number | null;
   /** The highest version of any applied command. */
   readonly version: number;
+  /** See `token-floor.ts`. It is missing if there is none. */
+  readonly floor?: number;
 }
 
 export class JsonMachine implements StateMachine {
@@ -58,6 +61,7 @@ export class JsonMachine implements StateMachine {
   #state: FrozenJson;
   #revision: Trailer['revision'] = 0;
   #highestVersion = 1;
+  #tokenFloor = 0;
   /** The text so far of the state that is being restored; null once the state is complete. */
   #restoredText: string | null = '';
   #latest = { answer: NO_RESULT, applied: NOTHING_APPLIED };
@@ -74,6 +78,11 @@ export class JsonMachine implements StateMachine {
   /** The instance of the command that made the state. A snapshot of version 1.4 leaves it null. */
   get revision(): number | null {
     return this.#revision;
+  }
+
+  /** What the nodes add to their fencing tokens: see `token-floor.ts`. */
+  get tokenFloor(): number {
+    return this.#tokenFloor;
   }
 
   /** The answer to the latest command, and what `apply` did with it. */
@@ -106,6 +115,7 @@ export class JsonMachine implements StateMachine {
   apply(line: string, instanceNumber: number): string {
     const command = splitCommand(line);
     const { state } = this;
+    if (instanceNumber === 1) this.#tokenFloor = parseFloor(line);
     if (command !== null) this.#admitVersion(command.version);
     const applied = command === null ? null : this.#run(command);
     if (this.state !== state) this.#revision = instanceNumber;
@@ -144,7 +154,12 @@ export class JsonMachine implements StateMachine {
   }
 
   snapshot(): Iterable<unknown> {
-    return piecesOf(this.state, { revision: this.#revision, version: this.#highestVersion });
+    const floor = this.#tokenFloor === 0 ? {} : { floor: this.#tokenFloor };
+    return piecesOf(this.state, {
+      revision: this.#revision,
+      version: this.#highestVersion,
+      ...floor,
+    });
   }
 
   restore(piece: unknown): void {
@@ -160,13 +175,14 @@ export class JsonMachine implements StateMachine {
   }
 
   #restoreTrailer(trailer: unknown): void {
-    const { revision, version } = isRecord(trailer) ? trailer : {};
+    const { revision, version, floor = 0 } = isRecord(trailer) ? trailer : {};
     const isRevision = revision === null || revision === 0 || isPositiveInteger(revision);
-    if (!isRevision || !isPositiveInteger(version)) {
-      throw new Error('invalid snapshot entry: expected a revision and a version');
+    if (!isRevision || !isPositiveInteger(version) || !isCount(floor)) {
+      throw new Error('invalid snapshot entry: expected a revision, a version and a floor');
     }
     this.#admitVersion(version);
     this.#revision = revision;
+    this.#tokenFloor = floor;
   }
 }
 

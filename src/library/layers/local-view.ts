@@ -109,7 +109,7 @@ export function LocalView<
       // The lease may end between these two readings of the clock. Then `master` is null.
       const since = this.masterTerm?.since ?? null;
       const { master } = this;
-      const masterSince = master === null ? null : since;
+      const masterSince = master === null || since === null ? null : this.tokenFloor + since;
       const isVoting = this.#isVoting;
       const isSameTerm =
         master === this.#status?.master && masterSince === this.#status.masterSince;

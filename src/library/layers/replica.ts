@@ -1,4 +1,4 @@
-/** The mixin stack of a node: the store with heartbeats, and five more layers. */
+/** The mixin stack of a node: the store with heartbeats, and six more layers. */
 import type { UpdateWithRequestId } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientAddress } from '../../environment.ts';
@@ -24,6 +24,7 @@ import type { MachineDefinition } from './machine-definition.ts';
 import type { RecentOutcomes } from './recent-outcomes.ts';
 import { Relay } from './relay.ts';
 import type { Subscribers } from './subscribers.ts';
+import { TokenFloor } from './token-floor.ts';
 import { UserMachine } from './user-machine.ts';
 
 /** Fewer links than the key-value store keeps, because a restart runs `apply` for each command. */
@@ -46,7 +47,9 @@ export function nodeReplica(
   definition: MachineDefinition,
   Base: Constructor<Store & HeartbeatLeases>,
 ) {
-  return LocalView(DigestComparison(UserMachine(LeaderTracking(Relay(Base)), definition)));
+  return LocalView(
+    DigestComparison(UserMachine(LeaderTracking(TokenFloor(Relay(Base))), definition)),
+  );
 }
 
 export type NodeReplica = InstanceType<ReturnType<typeof nodeReplica>>;

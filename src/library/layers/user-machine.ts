@@ -65,6 +65,11 @@ export function UserMachine<TBase extends Constructor<Store>>(
       return this.#machine.revision ?? this.snapshotInstance - 1;
     }
 
+    /** What this node adds to the instance of a lease, for its fencing token. */
+    get tokenFloor(): number {
+      return this.#machine.tokenFloor;
+    }
+
     /** The suffix makes this replica reject peers with another machine or version. */
     override get cluster(): string {
       // A name with all three modes and the suffix would be longer than a message allows.
