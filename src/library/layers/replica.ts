@@ -47,9 +47,7 @@ export function nodeReplica(
   definition: MachineDefinition,
   Base: Constructor<Store & HeartbeatLeases>,
 ) {
-  return LocalView(
-    DigestComparison(UserMachine(LeaderTracking(TokenFloor(Relay(Base))), definition)),
-  );
+  return LocalView(DigestComparison(UserMachine(LeaderTracking(Relay(Base)), definition)));
 }
 
 export type NodeReplica = InstanceType<ReturnType<typeof nodeReplica>>;
@@ -80,7 +78,9 @@ export function embeddedReplica(
   hasMembers: boolean,
   program: Program,
 ) {
-  return class EmbeddedReplica extends nodeReplica(definition, storeReplica(hasMembers, program)) {
+  // Simulated nodes have no floor: its instance would change the run of every seed.
+  const Base = TokenFloor(storeReplica(hasMembers, program));
+  return class EmbeddedReplica extends nodeReplica(definition, Base) {
     /** Other clients may send no command, so that `apply` gets the type that it expects. */
     override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
       const isNode = client === OWN_PROGRAM || client.startsWith(SERVER_PREFIX);

@@ -14,7 +14,6 @@ import type { LocalState } from '../layers/api.ts';
 import { freezeJson } from '../layers/frozen-json.ts';
 import { parseAnswer } from '../layers/json-machine.ts';
 import { splitCommand } from '../layers/machine-definition.ts';
-import { parseFloor } from '../layers/token-floor.ts';
 import { hashOf, type MachineCheck } from './machine-check.ts';
 
 export class AgreedOrder {
@@ -35,7 +34,6 @@ export class AgreedOrder {
   readonly #latestNumbers = new Map<string, number>();
   /** The instance of the latest change of members; 0 if there was none. */
   #changedIn = 0;
-  #tokenFloor = 0;
   commandCount = 0;
   changeCount = 0;
 
@@ -54,21 +52,20 @@ export class AgreedOrder {
     return this.#revisions[instanceNumber - 1] ?? Number.NaN;
   }
 
-  /** Returns the holder of the lease in the instance that a fencing token stands for, or null. */
-  holderOf(token: number): Uid | null {
-    return this.#holders[token - this.#tokenFloor] ?? null;
+  /** Returns the holder of the lease once this instance was chosen, or null. */
+  holderAfter(instanceNumber: number): Uid | null {
+    return this.#holders[instanceNumber] ?? null;
   }
 
   /** Applies a link, if it is the next one. Returns what is wrong with it, or null. */
   applyChosen({ instanceNumber, value }: EventOf<'chosen'>): string | null {
     if (instanceNumber !== this.openInstance) return null;
-    if (instanceNumber === 1 && isUpdate(value)) this.#tokenFloor = parseFloor(value.update);
     let state = this.#states.at(-1);
     let revision = this.revisionAt(instanceNumber);
     for (const link of unbatchLink(value).filter(isUpdate)) {
       const json = splitCommand(link.update)?.json;
       if (!('request' in link) || this.sentValues.get(link.request) !== link.update) {
-        if (json === undefined) continue; // a probe, or the floor
+        if (json === undefined) continue; // a probe
         return `the command ${json} was chosen, but not with the id that its caller gave it`;
       }
       const { client, number } = parseRequestId(link.request);
@@ -88,7 +85,7 @@ export class AgreedOrder {
       this.changeCount += 1;
     }
     this.#states.push(state);
-    this.#holders.push(isLease(value) ? value.lease : (this.#holders.at(-1) ?? null));
+    this.#holders.push(isLease(value) ? value.lease : this.holderAfter(instanceNumber - 1));
     this.#revisions.push(revision);
     return null;
   }

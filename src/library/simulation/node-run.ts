@@ -1,6 +1,6 @@
 /** Runs a cluster of nodes with a user's machine under one schedule of faults. */
 
-import { isUpdate, type Link, type RequestId } from '../../chain.ts';
+import type { RequestId } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import { run } from '../../simulator/run.ts';
 import { isClientOperation, type Schedule } from '../../simulator/schedules/actions.ts';
@@ -176,20 +176,10 @@ function simulatedNode(
     /** Tells the checker of a request that a master passes to itself, which no datagram shows. */
     protected override receiveForward(from: Uid, requestId: RequestId, value: string): void {
       order.forwarded.add(`${from} ${requestId}`);
-      if (from === this.uid) this.#traceOwnRequest(value);
+      if (from === this.uid) {
+        this.environment.trace({ event: 'forward', what: 'sent', value, to: from, why: '' });
+      }
       super.receiveForward(from, requestId, value);
-    }
-
-    /** Tells the checker of the floor, which no client has asked for. */
-    protected override nextLink(): Link | null {
-      const link = super.nextLink();
-      if (this.instanceNumber === 1 && link !== null && isUpdate(link))
-        this.#traceOwnRequest(link.update);
-      return link;
-    }
-
-    #traceOwnRequest(value: string): void {
-      this.environment.trace({ event: 'forward', what: 'sent', value, to: this.uid, why: '' });
     }
 
     protected override warn(warning: NodeError): void {

@@ -31,10 +31,10 @@ export class SubscriberCheck {
   checkStatus(uid: Uid, status: NodeStatus): void {
     const { master, masterSince, isMaster, hasQuorum } = status;
     this.#statuses.set(uid, status);
-    // A fencing token stands for an instance in which the lease was the master's.
+    // A fencing token is an instance in which the lease was the master's.
     const needsToken = isMaster || masterSince !== null;
-    if (needsToken && this.#order.holderOf(masterSince ?? 0) !== master) {
-      this.#report(`node ${uid} told that master ${master} has the token ${masterSince}`);
+    if (needsToken && this.#order.holderAfter(masterSince ?? 0) !== master) {
+      this.#report(`node ${uid} told that ${master} took over in instance ${masterSince}`);
     }
     if (isMaster === (master === uid) && hasQuorum === (master !== null)) return;
     this.#report(`node ${uid} told the contradictory status ${JSON.stringify(status)}`);
