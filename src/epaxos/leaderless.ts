@@ -33,18 +33,18 @@ import type {
   Promised,
 } from '../messages.ts';
 import type { ReplicaEvent } from '../replica-events.ts';
+import type { FailedField } from '../store/messages/messages.ts';
 import { IMPLAUSIBLE_PREFIX } from '../validation/plausibility.ts';
 import { EPAXOS_EVENT, reportOf, type SlowPathReason } from './events.ts';
 import { type LeaderlessInstance, NEXT_STEP, type PreAcceptVerdict } from './instance.ts';
 import { Instances } from './instances.ts';
-import { ConflictIndex, conflictKeysOf } from './interference.ts';
+import { ConflictIndex, conflictKeysOf, interferesWithAll } from './interference.ts';
 import {
   type Command,
   commandOf,
   createEpaxosLink,
   createNoOp,
   type EpaxosLink,
-  isBarrier,
   isNoOp,
   sortedUnique,
 } from './links.ts';
@@ -124,7 +124,8 @@ export class Leaderless extends Instances {
     }
     const chosen = this.findInstance(instanceNumber)?.chosen ?? null;
     if (chosen !== null) {
-      if (isRequest) return this.#sendCommit([from], instanceNumber, chosen);
+      if (isRequest)
+        return this.#sendCommit([from], instanceNumber, chosen, this.failedFieldOf([chosen]));
       return this.traceIgnored(instanceNumber, 'this instance is closed');
     }
     const implausibility = this.getOrCreateInstance(instanceNumber).whyImplausible(message);
@@ -308,7 +309,7 @@ export class Leaderless extends Instances {
 
   /** Returns the command's dependencies, as far as this server knows them. */
   protected computeDependencies(instanceNumber: number, command: Command): readonly number[] {
-    if (!isBarrier(command))
+    if (!interferesWithAll(command))
       return sortedUnique(this.conflictIndex.dependenciesFor(conflictKeysOf(command)));
     // A barrier is ordered against all commands, so it depends on every known instance but itself.
     // Each owner's highest instance implies all its earlier ones: see `#dependenciesOf`.
@@ -325,6 +326,11 @@ export class Leaderless extends Instances {
 
   /** Throws if this server could not execute a new link. Called before the link is saved. */
   protected checkApplicable(_link: Link): void {}
+
+  /** Returns the field `failed` of a message with these chosen links, if it needs one. */
+  protected failedFieldOf(_links: readonly Link[]): FailedField {
+    return {};
+  }
 
   /** Called periodically, to tell the peers the latest instances that this server knows. */
   protected onHeartbeatTimer(): void {}
@@ -443,7 +449,7 @@ export class Leaderless extends Instances {
     for (const number of dependencies) {
       if (!this.executedInstances.has(number)) this.getOrCreateInstance(number);
     }
-    const node = graphNode(dependencies, isBarrier(commandOf(link)));
+    const node = graphNode(dependencies, interferesWithAll(commandOf(link)));
     for (const ready of this.#order.add(instanceNumber, node)) this.#readyComponents.push(ready);
   }
 
@@ -468,7 +474,7 @@ export class Leaderless extends Instances {
    * of its owner up to that number.
    */
   *#dependenciesOf(number: number, link: EpaxosLink): Generator<number> {
-    if (!isBarrier(commandOf(link))) return yield* link.after;
+    if (!interferesWithAll(commandOf(link))) return yield* link.after;
     for (const last of link.after) {
       const step = this.uids.length;
       // The owner of `last` has every `step`-th instance. Start at the first unexecuted one.
@@ -508,10 +514,15 @@ export class Leaderless extends Instances {
     this.conflictIndex.removeUnexecuted(number);
   }
 
-  #sendCommit(to: readonly Uid[], instanceNumber: number, link: EpaxosLink): void {
+  #sendCommit(
+    to: readonly Uid[],
+    instanceNumber: number,
+    link: EpaxosLink,
+    failed: FailedField = {},
+  ): void {
     const others = to.filter((uid) => uid !== this.uid);
     if (others.length === 0) return;
-    this.environment.messenger.send(others, { type: 'commit', instanceNumber, link });
+    this.environment.messenger.send(others, { type: 'commit', instanceNumber, link, ...failed });
   }
 
   #sendNack(to: Uid, nack: Nack): void {

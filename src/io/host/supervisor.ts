@@ -149,6 +149,7 @@ export class Supervisor implements RunningServer {
       timers,
       linkCheck,
       leaseMs: options.leaseMs ?? null,
+      hasLeaseReads: options.hasLeaseReads ?? false,
       onLeaseLapsed: watchLapses(performance, onWarning),
       onEvent: (event) => this.#onEvent(event),
     });

@@ -17,7 +17,7 @@ const RETRY_ADVICE = 'retry with the same Request-Id to find out';
 const FORGOTTEN_MESSAGE =
   'the store no longer remembers whether this request took effect, and a retry cannot find out: ' +
   'read the key or lock, and use a new Request-Id if you write again';
-const REQUEST_ID_PATTERN = /^[0-9a-f]{16}-[1-9][0-9]{0,13}-[1-9][0-9]{0,13}$/;
+const REQUEST_ID_PATTERN = /^[0-9a-f]{16}-[1-9][0-9]{0,14}-[1-9][0-9]{0,13}$/;
 
 /** A command that was chosen and applied, with its answer. */
 export interface AppliedCommand {
@@ -69,6 +69,9 @@ export async function sendCommand(
   const { patienceMs, replica } = context;
   const request = { type: 'request', value: command, ...fields } as const;
   if (requestId === null) return sendWrite(context, request, patienceMs);
+  // No server would answer.
+  if (replica.isAnswerForgotten?.(requestId))
+    return { outcome: 'unknown', lastWord: FORGOTTEN_MESSAGE, requestId };
   const deadlineMs = performance.now() + patienceMs;
   const { since } = parseRequestId(requestId);
   if (since > (replica.reached ?? replica.instanceNumber)) {
@@ -146,6 +149,20 @@ export async function wasKeyCreated(
   );
 }
 
+/** Returns whether a `lock` command, which has got this token, acquired the lock or renewed it. */
+export async function wasLockAcquired(
+  replica: ServedReplica,
+  instanceNumber: number,
+  name: string,
+  token: number,
+): Promise<boolean> {
+  if (token <= instanceNumber) return token === instanceNumber;
+  // After an import, tokens are above the instance numbers: see `numbering.ts`.
+  await waitUntilApplied(replica, instanceNumber);
+  const { locks = [] } = replica.changesFrom(instanceNumber) ?? {};
+  return locks.some((change) => change.isHeld && change.lock === name && change.token === token);
+}
+
 /** Waits until this server has applied the instance, for at most `APPLY_TIMEOUT_MS`. */
 async function waitUntilApplied(replica: ServedReplica, instanceNumber: number): Promise<void> {
   if (replica.instanceNumber > instanceNumber) return;
@@ -187,7 +204,7 @@ function failureReasonOf(result: PoolResult): string {
 
 /**
  * Runs a query of the store. The result is linearizable unless the URL has `?local`. A linearizable
- * query uses the master's lease or a quorum read, so it adds no entry to the log. Throws a
+ * query is a quorum read or a lease read, so it adds no entry to the log. Throws a
  * `HttpError` if `local` has an invalid value, or if no server returns a result.
  */
 export async function runQuery(context: RequestContext, queryText: string): Promise<FoundReply> {

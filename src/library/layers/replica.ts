@@ -1,4 +1,4 @@
-/** The mixin stack of a node: the store with heartbeats, and five more layers. */
+/** The mixin stack of a node: the store with heartbeats, and six more layers. */
 import type { UpdateWithRequestId } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientAddress } from '../../environment.ts';
@@ -24,6 +24,7 @@ import type { MachineDefinition } from './machine-definition.ts';
 import type { RecentOutcomes } from './recent-outcomes.ts';
 import { Relay } from './relay.ts';
 import type { Subscribers } from './subscribers.ts';
+import { TokenFloor } from './token-floor.ts';
 import { UserMachine } from './user-machine.ts';
 
 /** Fewer links than the key-value store keeps, because a restart runs `apply` for each command. */
@@ -77,7 +78,9 @@ export function embeddedReplica(
   hasMembers: boolean,
   program: Program,
 ) {
-  return class EmbeddedReplica extends nodeReplica(definition, storeReplica(hasMembers, program)) {
+  // Simulated nodes have no floor: its instance would change the run of every seed.
+  const Base = TokenFloor(storeReplica(hasMembers, program));
+  return class EmbeddedReplica extends nodeReplica(definition, Base) {
     /** Other clients may send no command, so that `apply` gets the type that it expects. */
     override receiveFromClient(client: ClientAddress, message: ClientMessage): void {
       const isNode = client === OWN_PROGRAM || client.startsWith(SERVER_PREFIX);

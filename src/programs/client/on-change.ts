@@ -49,7 +49,7 @@ export async function watchKey(
     if (result === null) return;
     if (result.outcome === 'refused') {
       if (request === masterRead) throw new Failure(formatRefusal(request, result));
-      // A cluster with a master refuses quorum reads, so read from the master instead.
+      // A server with --lease-reads refuses quorum reads, so read from the master instead.
       request = masterRead;
       continue;
     }

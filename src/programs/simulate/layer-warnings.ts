@@ -4,16 +4,17 @@
  * seed. Without a warning, the verdict would blame the protocol.
  */
 import { promiseHooks } from 'node:v8';
-import { callersOf } from '../../io/callers.ts';
 import { printFatalError, withStackIfUnexpected } from '../../io/cli/failure.ts';
 import { printProseOnStderr } from '../../io/cli/print-prose.ts';
 import { flushOutput, runProgram } from '../../io/cli/program.ts';
 import { simulator } from '../../simulator/world/importing-server.ts';
 import { DiskError, InjectedCrashError } from '../../simulator/world/injected-faults.ts';
+import { namesOfLayers } from '../../simulator/world/layer-names.ts';
 import { Machine } from '../../simulator/world/machine.ts';
 import { formatFrame } from '../../trace/checker/stack-frame.ts';
 import { shorten } from '../../trace/printable.ts';
 import { proseColumns } from '../../trace/wrap-columns.ts';
+import { callersOf } from './callers.ts';
 
 /** The kinds of slip, each with its consequence and its remedy. A kind gets one warning. */
 const ADVICE = {
@@ -84,7 +85,7 @@ export function warnIfCalledByLayer(
   callee: (...args: never[]) => unknown,
 ): void {
   if (reportedSlips.has(slip)) return;
-  const frames = callersOf(callee, Number.POSITIVE_INFINITY);
+  const frames = callersOf(callee);
   const isInReplica = frames.some((frame) => frame.getTypeName() === Machine.name);
   if (!isInReplica && !simulator.isImportingServer) return;
   // Ignore Node's own calls, such as `nextTick` in `console.log`. A promise that Node creates
@@ -106,17 +107,6 @@ function warnOfMissedStart(replica: object): void {
   const owners = namesOfLayers(replica, mayMissStart).join(' or ');
   if (owners !== '')
     warn('missed start', `the method start of ${owners} has not called super.start()`);
-}
-
-/** Returns the names of the layers whose prototypes match. Also tests the replica's own fields. */
-function namesOfLayers(replica: object, matches: (layer: object) => boolean): string[] {
-  const names: string[] = [];
-  for (let layer = replica; 'start' in Object.getPrototypeOf(layer); ) {
-    // A field belongs to the replica itself, whichever layer declares it.
-    if (matches(layer)) names.push((layer !== replica && layer.constructor.name) || 'a layer');
-    layer = Object.getPrototypeOf(layer);
-  }
-  return names;
 }
 
 /** Tests whether a layer has a `start` that does not begin with `super.start()`. */

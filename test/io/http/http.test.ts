@@ -386,6 +386,18 @@ suite('The HTTP key-value API', () => {
     }
   });
 
+  test('after a floor, versions and tokens are above it, and 201 still means new', async (t) => {
+    const server = await startHttpFixture(t);
+    server.turns.run(() => server.replica.submit('floor 1000'));
+    await server.assertExchanges(
+      ['PUT /kv/a 1', /^201 "1001"/],
+      ['PUT /kv/a 2', { 'if-match': '"1001"' }, /^200 "1002"/],
+      ['POST /locks/job?owner=bob&ms=60000', /^201 "1003"/],
+      ['POST /locks/job?owner=bob&ms=60000', /^200 "1003"/],
+      ['PUT /kv/a?lock=job&token=1003 3', 200],
+    );
+  });
+
   test('a full store answers 507, and a retry succeeds after deletes', async (t) => {
     const server = await startHttpFixture(t, { memoryBytes: 1_000_000 });
     const statuses = new Set<number>();
@@ -398,6 +410,7 @@ suite('The HTTP key-value API', () => {
     const retry = { 'request-id': requestId };
     await server.assertExchanges(
       [`POST /kv [{"key": "a", "value": "${value}"}]`, /^507 .*"A says: the store is full/],
+      [`PUT /kv/b ${value}`, retry, /^507 .*"outcome":"unknown"/],
       ['GET /kv/k0', 200],
       ['DELETE /kv/k0', 200],
       ['DELETE /kv/k1', 200],
@@ -643,6 +656,7 @@ suite('the HTTP server', () => {
       'paxos_http_rejected_total 1',
       'paxos_http_asking 0',
       'paxos_is_master 0',
+      'paxos_vote_suspended 0',
       'paxos_knows_master 0',
       'paxos_master_changes_total 0',
       'paxos_http_request_duration_seconds_bucket{method="PUT",route="/kv/{key}",le="+Inf"} 1',
@@ -690,10 +704,10 @@ suite('HTTP access control', () => {
     'sec-fetch-site': 'cross-site',
   };
 
-  test('requires a configured token on every route, and then accepts any Host', async (t) => {
+  test('requires a configured token, and then accepts any Host', async (t) => {
     const server = await startHttpFixture(t, { token });
     for (const authorization of ['', `Bearer ${token}x`, 'Bearer', `Basic ${token}`]) {
-      const { status, headers } = await server.request('GET', '/health', { authorization });
+      const { status, headers } = await server.request('GET', '/status', { authorization });
       const error = authorization === '' ? '' : ', error="invalid_token"';
       assert.equal(headers['www-authenticate'], `Bearer realm="paxos"${error}`);
       assert.equal(status, 401);
@@ -708,6 +722,24 @@ suite('HTTP access control', () => {
     );
     assert.ok(server.rejects.some((reason) => /^HTTP: a token is needed/.test(reason)));
     assert.ok(!JSON.stringify(server.events).includes(token));
+  });
+
+  test('answers /health without the token, with nothing but the status', async (t) => {
+    for (const [status, options] of [
+      [200, {}],
+      [503, { isClosed: true }],
+    ] as const) {
+      const server = await startHttpFixture(t, { token, ...options });
+      for (const method of ['GET', 'HEAD']) {
+        const answer = await server.request(method, '/health', { host: 'a.example' });
+        assert.deepEqual([answer.status, answer.headers['content-length']], [status, '0']);
+      }
+      await server.assertExchanges(
+        ['GET /health', validAuth, new RegExp(`^${status} {`)],
+        ['GET /health', { authorization: 'Bearer wrong' }, 401],
+        ['GET /health/../status', 401],
+      );
+    }
   });
 
   test('accepts only a loopback Host header if no token is set', async (t) => {
