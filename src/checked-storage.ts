@@ -34,7 +34,8 @@ export class CheckedStorage implements Storage {
   #failure: { readonly error: unknown } | null = null;
 
   constructor(storage: Storage, owner: Owner) {
-    this.#storage = storage;
+    this.#storage = sealedStorages.get(storage) ?? storage;
+    sealedStorages.delete(storage);
     this.#owner = owner;
   }
 
@@ -112,6 +113,19 @@ export function layerError(what: string): LayerError {
   const error = new LayerError(`a layer has made ${what}; ${advice}`);
   error.stack = ''; // it would show the save, but the fault may be in an earlier turn
   return error;
+}
+
+/** The storage behind each seal, until a `CheckedStorage` takes it. */
+const sealedStorages = new WeakMap<Storage, Storage>();
+
+/**
+ * Returns a storage that only throws, but from which the base class can take the real one. Pass it
+ * to a replica's constructor, because a layer with a constructor sees the arguments first.
+ */
+export function sealStorage(storage: Storage): Storage {
+  const sealed = { ...NO_STORAGE };
+  sealedStorages.set(sealed, storage);
+  return sealed;
 }
 
 /** Returns a copy of the environment in which the storage only throws. */

@@ -1,5 +1,6 @@
 /** The `Environment` of a real server: system clocks, random numbers, UDP and a state file. */
 import { performance } from 'node:perf_hooks';
+import { sealStorage } from '../../checked-storage.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Clock, Environment, Messenger, Storage } from '../../environment.ts';
 import type { LinkCheck } from '../../layers/link-check.ts';
@@ -49,14 +50,14 @@ export class SystemEnvironment implements Environment {
       after: (delayMs, callback) => timers.after(delayMs, callback),
     };
     this.messenger = messenger;
-    this.storage = {
+    this.storage = sealStorage({
       load: () => file.load(),
       save: (state) => {
         linkCheck?.checkState(state);
         file.save(state);
         if (turns.hasSinks) turns.trace(savedEvent(state));
       },
-    };
+    });
     this.leaseMs = leaseMs;
     this.hasLeaseReads = extras.hasLeaseReads ?? false;
     this.onLeaseLapsed = onLeaseLapsed;

@@ -11,6 +11,7 @@
  * and the disk holds what it held before the save.
  */
 
+import { sealStorage } from '../../checked-storage.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientAddress, Environment, Timer } from '../../environment.ts';
 import { MAX_NUMBER } from '../../fields.ts';
@@ -599,7 +600,7 @@ export class Machine {
         canCarry: () => true,
         waitsFor: () => (this.isWaiting && this.#vouching?.waitsFor) || [],
       },
-      storage: {
+      storage: sealStorage({
         load: () => {
           const stored = this.#load(disk);
           this.#vouching = this.#replica && this.#createVouching(this.#replica, stored, timers);
@@ -607,11 +608,9 @@ export class Machine {
         },
         save: (state) => {
           this.#activeLinkCheck?.checkState(state);
-          if (this.#vouching === null)
-            storage.save(state); // a layer has replaced `load`
-          else this.#vouching.save(storage, state);
+          this.#vouching?.save(storage, state);
         },
-      },
+      }),
       trace: (event) => {
         this.#activeLinkCheck?.checkEvent(event);
         this.trace(event);

@@ -159,11 +159,12 @@ suite('A program that runs a reader’s layer', () => {
     }
   });
 
-  test('blames no start if a layer has a storage of its own', async (t) => {
-    writeLayer(`constructor(uid, uids, environment) {
-      super(uid, uids, { ...environment, storage: { ...environment.storage, load: () => null } });
-    }`);
-    assert.equal((await start(t, STORY).end()).stderr, '');
+  test("refuses a layer that uses its constructor's storage", async (t) => {
+    writeLayer(`#storage;
+      constructor(...args) { super(...args); this.#storage = args[2].storage; }
+      submit(value) { this.#storage.save(this.#storage.load()); super.submit(value); }`);
+    const { stdout, stderr } = await start(t, STORY).end();
+    assert.match(stdout + stderr, /a layer cannot use the storage/);
   });
 
   test('warns at a prompt in a terminal right after the command', NEEDS_TERMINAL, async (t) => {
