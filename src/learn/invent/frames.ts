@@ -2,7 +2,7 @@
  * Splits the playback of a Paxos run into *frames*. The page of "Invent it" shows one frame per
  * click on its main button, and each click delivers at most one message.
  */
-import type { Scene } from '../playground/scene.ts';
+import type { Scene } from '../playground/stage/scene.ts';
 import type { ClusterModel } from './checker.ts';
 import { type DetailLevel, describeEvent, FULL_DETAIL, labelEvent } from './narration.ts';
 import { type Playback, type PlaybackEvent, play, scheduleOf } from './playback.ts';

@@ -4,7 +4,7 @@
  * customer who gets the last seat.
  */
 import type { Uid } from '../../composable-paxos.ts';
-import type { Scene } from '../playground/scene.ts';
+import type { Scene } from '../playground/stage/scene.ts';
 import type { Round } from './checker.ts';
 import { findDivergence } from './divergence.ts';
 import { type Frame, playbackFrames } from './frames.ts';

@@ -11,7 +11,7 @@ import { formatDependencies } from '../../trace/epaxos-text.ts';
 import { formatId } from '../../trace/text-providers.ts';
 import type { InFlightMessage } from './cluster-snapshot.ts';
 import { formatShortValue, withCurlyQuotes } from './labels.ts';
-import type { SceneMessage } from './scene.ts';
+import type { SceneMessage } from './stage/scene.ts';
 
 /** Converts a message for display. */
 export function toSceneMessage({ message, name, from, to }: InFlightMessage): SceneMessage {

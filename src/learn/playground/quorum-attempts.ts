@@ -6,7 +6,7 @@
 
 import type { Uid } from '../../composable-paxos.ts';
 import type { TraceEvent } from '../../trace/events.ts';
-import { possibleQuorums, type Scene } from './scene.ts';
+import { possibleQuorums, type Scene } from './stage/scene.ts';
 
 /** The box of one quorum. */
 export interface QuorumAttempt {

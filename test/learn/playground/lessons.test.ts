@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
 import { listFiles } from '../../../src/io/cli/list-files.ts';
-import { fitSlots } from '../../../src/learn/playground/chosen-strip.ts';
 import { GOALS } from '../../../src/learn/playground/goals.ts';
 import { checkLesson, Lesson } from '../../../src/learn/playground/lesson.ts';
 import {
@@ -12,16 +11,17 @@ import {
 } from '../../../src/learn/playground/lesson-commands.ts';
 import { LESSON_FOLLOW_UPS, lessonSlug } from '../../../src/learn/playground/lesson-follow-ups.ts';
 import { quorumAttempts } from '../../../src/learn/playground/quorum-attempts.ts';
+import { buildScene } from '../../../src/learn/playground/scene-of-run.ts';
+import { formatScript, parseScript } from '../../../src/learn/playground/script.ts';
+import { parseFragment } from '../../../src/learn/playground/share.ts';
+import { buildSketch } from '../../../src/learn/playground/sketch.ts';
+import { fitSlots } from '../../../src/learn/playground/stage/chosen-strip.ts';
 import {
   possibleQuorums,
   type Scene,
   type SceneServer,
   serversInBothGroups,
-} from '../../../src/learn/playground/scene.ts';
-import { buildScene } from '../../../src/learn/playground/scene-of-run.ts';
-import { formatScript, parseScript } from '../../../src/learn/playground/script.ts';
-import { parseFragment } from '../../../src/learn/playground/share.ts';
-import { buildSketch } from '../../../src/learn/playground/sketch.ts';
+} from '../../../src/learn/playground/stage/scene.ts';
 import { findLessonProblems } from '../../../src/programs/book/build-playground.ts';
 import { executeStory } from '../../../src/simulator/stories/story.ts';
 import { projectUrl } from '../../support/project.ts';

@@ -1,8 +1,8 @@
 /** Tests the servers' cards in clusters without a leader, or with changing members. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { SceneServer } from '../../../src/learn/playground/scene.ts';
 import { buildScene } from '../../../src/learn/playground/scene-of-run.ts';
+import type { SceneServer } from '../../../src/learn/playground/stage/scene.ts';
 import { sessionAfterCommands } from '../../support/replayed-story.ts';
 
 const PROPOSED = ['cluster A B C without a leader', 'start A B C', 'request A c1 set a 1'];

@@ -1,7 +1,7 @@
 /** Tests the warnings next to a shared URL. The URLs are only parsed, never requested. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { shareWarnings } from '../../../src/learn/playground/share-warnings.ts';
+import { shareWarnings } from '../../../src/learn/playground/ui/share-warnings.ts';
 
 test('shareWarnings says that a loopback or file URL works only on this machine', () => {
   for (const url of ['http://127.0.0.1:1/', 'http://localhost/', 'http://[::1]/', 'file:///a']) {

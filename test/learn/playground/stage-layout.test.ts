@@ -6,13 +6,6 @@ import { suite, test } from 'node:test';
 import { listFiles } from '../../../src/io/cli/list-files.ts';
 import type { Membership, ServerSnapshot } from '../../../src/learn/playground/cluster-snapshot.ts';
 import {
-  type Box,
-  cardSize,
-  placeCards,
-  placeMenu,
-  type Size,
-} from '../../../src/learn/playground/geometry.ts';
-import {
   exampleMembershipChange,
   formatServerStatus,
   possibleMembershipChanges,
@@ -20,14 +13,24 @@ import {
 import { Lesson } from '../../../src/learn/playground/lesson.ts';
 import { firstDeliveredMessage } from '../../../src/learn/playground/lesson-commands.ts';
 import { toSceneMessage } from '../../../src/learn/playground/message-labels.ts';
+import { buildScene } from '../../../src/learn/playground/scene-of-run.ts';
 import {
   layOutMessageStacks,
   type StackLayout,
-} from '../../../src/learn/playground/message-stacks.ts';
-import { formatSceneMessage, type SceneMessage } from '../../../src/learn/playground/scene.ts';
-import { layOutScene, sceneArea } from '../../../src/learn/playground/scene-layout.ts';
-import { buildScene } from '../../../src/learn/playground/scene-of-run.ts';
+} from '../../../src/learn/playground/stage/message-stacks.ts';
+import {
+  formatSceneMessage,
+  type SceneMessage,
+} from '../../../src/learn/playground/stage/scene.ts';
+import { layOutScene, sceneArea } from '../../../src/learn/playground/stage/scene-layout.ts';
 import type { StorySession } from '../../../src/learn/playground/story-session.ts';
+import {
+  type Box,
+  cardSize,
+  placeCards,
+  placeMenu,
+  type Size,
+} from '../../../src/learn/playground/ui/geometry.ts';
 import type { Message } from '../../../src/messages.ts';
 import { Random } from '../../../src/simulator/world/random.ts';
 import { quickSample } from '../../support/extent.ts';

@@ -5,7 +5,7 @@ import {
   readAllCopies,
   readStorage,
   writeStorage,
-} from '../../../src/learn/playground/page/storage.ts';
+} from '../../../src/learn/playground/ui/storage.ts';
 
 const MAX_COOKIE_LENGTH = 4_096;
 

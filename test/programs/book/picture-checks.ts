@@ -1,6 +1,6 @@
 /** Compares the stage at each line of a story with what the lines so far have said. */
 
-import type { SceneMessage } from '../../../src/learn/playground/scene.ts';
+import type { SceneMessage } from '../../../src/learn/playground/stage/scene.ts';
 import type { Recording } from '../../../src/programs/book/stories/scenes.ts';
 import { eventOf, type Line } from '../../../src/simulator/stories/output-line.ts';
 import type { TraceEvent } from '../../../src/trace/events.ts';

@@ -8,7 +8,7 @@
  * a seat with the customers who got it: none, one or two.
  */
 import { bookReferenceView } from '../../playground/page/book.ts';
-import { h } from '../../playground/page/dom.ts';
+import { h } from '../../playground/ui/dom.ts';
 import {
   ASSUMED_RULES,
   compareAllSchedules,

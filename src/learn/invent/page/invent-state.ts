@@ -7,8 +7,9 @@
  * and a model checker searches for a schedule that breaks them. Both are a `Walkthrough`: a
  * sequence of screens with a current position.
  */
-import { readStorage, writeStorage } from '../../playground/page/storage.ts';
+
 import type { Place } from '../../playground/share.ts';
+import { readStorage, writeStorage } from '../../playground/ui/storage.ts';
 import { type DesignDecision, formatDesign, NAIVE_DESIGN } from '../designs.ts';
 import { paxosReplayScreens, type ScheduleComparison } from '../finale.ts';
 import { Panel } from '../panel.ts';

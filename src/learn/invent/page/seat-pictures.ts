@@ -4,8 +4,8 @@
  * for the last seat. Each is drawn as that fruit.
  */
 import type { Uid } from '../../../composable-paxos.ts';
-import { svgElement } from '../../playground/page/dom.ts';
-import { hueVariables } from '../../playground/page/hues.ts';
+import { hueVariables } from '../../playground/stage/hues.ts';
+import { svgElement } from '../../playground/ui/dom.ts';
 import { SERVERS } from '../checker.ts';
 import { PROPOSER_BY_VALUE } from '../scenes.ts';
 

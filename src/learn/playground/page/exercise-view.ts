@@ -4,10 +4,10 @@
 import type { Exercise } from '../exercise.ts';
 import type { Goal } from '../goal.ts';
 import { runningServers } from '../next-move.ts';
-import { EMPTY_SCENE } from '../scene.ts';
-import { colouredTextView } from './coloured.ts';
-import { button } from './controls.ts';
-import { h } from './dom.ts';
+import { colouredTextView } from '../stage/coloured.ts';
+import { EMPTY_SCENE } from '../stage/scene.ts';
+import { button } from '../ui/controls.ts';
+import { h } from '../ui/dom.ts';
 
 /** The state and the actions that these views need from the page. */
 interface ExercisePageApi {

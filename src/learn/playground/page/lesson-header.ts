@@ -1,8 +1,9 @@
 /// <reference lib="dom" />
 /** Renders the header of lessons and exercises: the lesson selector and the navigation buttons. */
+
+import { button, toggleTheme } from '../ui/controls.ts';
+import { h } from '../ui/dom.ts';
 import { bookLinkView } from './book.ts';
-import { button, toggleTheme } from './controls.ts';
-import { h } from './dom.ts';
 import type { LessonsState } from './lessons.ts';
 
 /** A button that leads to another view. */

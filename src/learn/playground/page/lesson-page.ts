@@ -6,24 +6,24 @@
 
 import { formatStepLabel } from '../lesson-commands.ts';
 import { LESSON_FOLLOW_UPS, lessonSlug } from '../lesson-follow-ups.ts';
-import { isOpenedFromBook, RETURN_LABEL, returnToBook } from './book.ts';
+import { MessageAnimator } from '../stage/message-animator.ts';
+import { drawStage } from '../stage/stage-view.ts';
 import {
   button,
   keepFocus,
   navigationDirection,
   scrollAboveButtons,
   stepsView,
-} from './controls.ts';
-import { elementById, h, replaceContent } from './dom.ts';
+} from '../ui/controls.ts';
+import { elementById, h, replaceContent } from '../ui/dom.ts';
+import { sizeOf } from '../ui/lengths.ts';
+import { openShareDialog } from '../ui/share-dialog.ts';
+import { isOpenedFromBook, RETURN_LABEL, returnToBook } from './book.ts';
 import type { NamedStory } from './expert-state.ts';
-import { sizeOf } from './lengths.ts';
 import { lessonDiagramView } from './lesson-diagram.ts';
 import { lessonHeaderView } from './lesson-header.ts';
 import { lessonTextView } from './lesson-text.ts';
 import { LessonsState } from './lessons.ts';
-import { MessageAnimator } from './message-animator.ts';
-import { openShareDialog } from './share-dialog.ts';
-import { drawStage } from './stage-view.ts';
 
 /** How many of the servers' most recent terminal lines are shown. */
 const MAX_LINES = 200;

@@ -5,11 +5,11 @@ import { GOALS } from '../goals.ts';
 import type { PageQuestion, Verdict } from '../lesson.ts';
 import { LESSON_FOLLOW_UPS, lessonSlug } from '../lesson-follow-ups.ts';
 import { quorumAttempts } from '../quorum-attempts.ts';
-import { EMPTY_SCENE } from '../scene.ts';
+import { colouredTextView } from '../stage/coloured.ts';
+import { EMPTY_SCENE } from '../stage/scene.ts';
+import { button } from '../ui/controls.ts';
+import { h, type Props } from '../ui/dom.ts';
 import { bookReferenceView, isOpenedFromBook } from './book.ts';
-import { colouredTextView } from './coloured.ts';
-import { button } from './controls.ts';
-import { h, type Props } from './dom.ts';
 import type { LessonsState } from './lessons.ts';
 
 /** Renders text, and colours each proposed value that it mentions. */

@@ -9,13 +9,13 @@ import type { InFlightMessage } from '../cluster-snapshot.ts';
 import { Lesson } from '../lesson.ts';
 import { firstDeliveredMessage } from '../lesson-commands.ts';
 import { lessonSlug } from '../lesson-follow-ups.ts';
-import type { Scene } from '../scene.ts';
 import { buildScene } from '../scene-of-run.ts';
 import type { ScriptItem } from '../script.ts';
 import type { Place } from '../share.ts';
+import type { MessageAnimator } from '../stage/message-animator.ts';
+import type { Scene } from '../stage/scene.ts';
+import { readAllCopies, readStorage, writeStorage } from '../ui/storage.ts';
 import type { NamedStory } from './expert-state.ts';
-import type { MessageAnimator } from './message-animator.ts';
-import { readAllCopies, readStorage, writeStorage } from './storage.ts';
 
 /** The `localStorage` keys for the completed lessons and for the open one. */
 const COMPLETED_STORAGE_KEY = 'paxos-lessons-done';

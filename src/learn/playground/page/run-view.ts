@@ -14,10 +14,10 @@ import { drawLegend } from '../../../trace/diagram/legend-and-overview.ts';
 import { drawLaneHeaders, drawPatterns, drawRows } from '../../../trace/diagram/svg.ts';
 import { formatLabel } from '../../../trace/diagram/text.ts';
 import { turnKey } from '../labels.ts';
-import { button, checkbox } from './controls.ts';
-import { h, svgElement, svgFromMarkup } from './dom.ts';
+import { colouredServers, PALETTE } from '../stage/hues.ts';
+import { button, checkbox } from '../ui/controls.ts';
+import { h, svgElement, svgFromMarkup } from '../ui/dom.ts';
 import type { ExpertState } from './expert-state.ts';
-import { colouredServers, PALETTE } from './hues.ts';
 
 /** Only the end of a long run is shown. These are the limits for lines, rows and events. */
 const MAX_LINES = 300;

@@ -3,9 +3,9 @@
 
 import { ALL_BUGS, findBug } from '../../../simulator/bugs/all.ts';
 import { STOP_CONDITIONS, type StopCondition } from '../autopilot.ts';
+import { button, checkbox, select, toggleTheme } from '../ui/controls.ts';
+import { h } from '../ui/dom.ts';
 import { bookLinkView } from './book.ts';
-import { button, checkbox, select, toggleTheme } from './controls.ts';
-import { h } from './dom.ts';
 import { type ExpertState, SPEEDS } from './expert-state.ts';
 
 const MAX_SERVERS = 9;

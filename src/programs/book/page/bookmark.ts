@@ -1,6 +1,6 @@
 /// <reference lib="dom" />
 /** Remembers which chapters the reader has finished, and where to continue. */
-import { readStorage, writeStorage } from '../../../learn/playground/page/storage.ts';
+import { readStorage, writeStorage } from '../../../learn/playground/ui/storage.ts';
 import { h, selectAll, siteUrl } from './dom.ts';
 import { isReached } from './navigation.ts';
 

@@ -2,7 +2,7 @@
 /// <reference lib="dom.iterable" />
 /** DOM helpers of the documentation site. */
 
-export { elementById, h, isComposing } from '../../../learn/playground/page/dom.ts';
+export { elementById, h, isComposing } from '../../../learn/playground/ui/dom.ts';
 
 /** Whether the code pane has room beside the text. `layout.css` uses the same width. */
 export const WIDE_WINDOW = matchMedia('(min-width: 68.75em)');

@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 /** Shows a game, such as "You are the new leader": a grid, and one question at a time. */
-import { replaceContent } from '../../../learn/playground/page/dom.ts';
-import { readStorage, writeStorage } from '../../../learn/playground/page/storage.ts';
+import { replaceContent } from '../../../learn/playground/ui/dom.ts';
+import { readStorage, writeStorage } from '../../../learn/playground/ui/storage.ts';
 import type { Screen } from '../../../learn/textbook/game.ts';
 import { h, revealOnFocus } from './dom.ts';
 import { drawGrid } from './grid-view.ts';

@@ -2,10 +2,10 @@
 /** The playground's stage, inside a page of the book. A shadow root keeps their styles apart. */
 
 import { colourDeclarations } from '../../../learn/playground/colours.ts';
-import { MessageAnimator } from '../../../learn/playground/page/message-animator.ts';
-import { drawStage } from '../../../learn/playground/page/stage-view.ts';
-import type { Scene, SceneServer } from '../../../learn/playground/scene.ts';
-import type { Density } from '../../../learn/playground/scene-layout.ts';
+import { MessageAnimator } from '../../../learn/playground/stage/message-animator.ts';
+import type { Scene, SceneServer } from '../../../learn/playground/stage/scene.ts';
+import type { Density } from '../../../learn/playground/stage/scene-layout.ts';
+import { drawStage } from '../../../learn/playground/stage/stage-view.ts';
 import type { HarmedServer } from '../../../simulator/stories/consequence.ts';
 import type { Picture, RecordedScene } from '../stories/results.ts';
 import { h, selectAll } from './dom.ts';

@@ -1,9 +1,9 @@
 /// <reference lib="dom" />
 /** The light and dark themes, and the header's button for them. */
-import { toggleTheme } from '../../../learn/playground/page/controls.ts';
+import { toggleTheme } from '../../../learn/playground/ui/controls.ts';
 import { elementById } from './dom.ts';
 
-export { applyTheme } from '../../../learn/playground/page/theme.ts';
+export { applyTheme } from '../../../learn/playground/ui/theme.ts';
 
 export function setUpThemeButton(): void {
   const { dataset } = document.documentElement;

@@ -2,7 +2,7 @@
  * The results of running stories for the documentation site. They are plain data, and can be sent
  * as JSON.
  */
-import type { Scene, SceneMessage } from '../../../learn/playground/scene.ts';
+import type { Scene, SceneMessage } from '../../../learn/playground/stage/scene.ts';
 import type { Grid } from '../../../learn/textbook/grid.ts';
 import type { Consequence } from '../../../simulator/stories/consequence.ts';
 

@@ -10,9 +10,9 @@ import {
   snapshotCluster,
 } from '../../../learn/playground/cluster-snapshot.ts';
 import { toSceneMessage } from '../../../learn/playground/message-labels.ts';
-import type { SceneMessage } from '../../../learn/playground/scene.ts';
 import { buildScene } from '../../../learn/playground/scene-of-run.ts';
 import { parseScript } from '../../../learn/playground/script.ts';
+import type { SceneMessage } from '../../../learn/playground/stage/scene.ts';
 import type { Line } from '../../../simulator/stories/output-line.ts';
 import { StoryInterpreter } from '../../../simulator/stories/story.ts';
 import { isOutcomeOf } from '../../../trace/console.ts';

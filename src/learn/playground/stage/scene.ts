@@ -8,9 +8,9 @@
  *     const chosen = [{ number: 1, values: ['plum'] }];
  *     drawStage(element, { ...EMPTY_SCENE, servers, chosen, owners: new Map([['plum', 'A']]) });
  */
-import type { Uid } from '../../composable-paxos.ts';
-import { majorityOf } from '../../trace/checker/specification.ts';
-import type { Membership, ServerSnapshot } from './cluster-snapshot.ts';
+import type { Uid } from '../../../composable-paxos.ts';
+import { majorityOf } from '../../../trace/checker/specification.ts';
+import type { Membership, ServerSnapshot } from '../cluster-snapshot.ts';
 
 /** An instance of the chain, as one server knows it. */
 export interface Instance {

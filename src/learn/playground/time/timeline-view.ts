@@ -5,11 +5,11 @@
  */
 
 import { formatClockTime } from '../labels.ts';
+import type { ExpertState } from '../page/expert-state.ts';
+import { hueOf } from '../stage/hues.ts';
 import type { Step } from '../story-session.ts';
 import { buildTimeline, EMPTY_TIMELINE, type StateInterval, timelineIndex } from '../timeline.ts';
-import { h, replaceContentIfChanged, svgElement } from './dom.ts';
-import type { ExpertState } from './expert-state.ts';
-import { hueOf } from './hues.ts';
+import { h, replaceContentIfChanged, svgElement } from '../ui/dom.ts';
 
 /** The opacity of a server's lane in each state. */
 const OPACITY = { down: 0.6, calm: 0.25, candidate: 0.6, master: 1 };

@@ -7,12 +7,13 @@
  * are drawn on a striped background with an explosion between them. An update that takes
  * effect again gets that background too, and a cross.
  */
-import { fitSlots, isCollision } from '../chosen-strip.ts';
-import type { Size } from '../geometry.ts';
-import type { ChosenSlot, Scene } from '../scene.ts';
+
+import { h, svgElement } from '../ui/dom.ts';
+import type { Size } from '../ui/geometry.ts';
+import { rem } from '../ui/lengths.ts';
+import { fitSlots, isCollision } from './chosen-strip.ts';
 import { valueView } from './coloured.ts';
-import { h, svgElement } from './dom.ts';
-import { rem } from './lengths.ts';
+import type { ChosenSlot, Scene } from './scene.ts';
 
 const MIN_FONT_PX = 12;
 const FONT_PX_PER_HEIGHT_PX = 0.29;

@@ -2,7 +2,7 @@
  * Lays out a scene on the stage. The `Density` selects how messages are drawn. A *cut* is a
  * direction of a connection in which no message gets through.
  */
-import type { Uid } from '../../composable-paxos.ts';
+import type { Uid } from '../../../composable-paxos.ts';
 import {
   type Box,
   type CardSizeClass,
@@ -11,7 +11,7 @@ import {
   placeBeside,
   placeCards,
   type Size,
-} from './geometry.ts';
+} from '../ui/geometry.ts';
 import { layOutMessageStacks, type MessageStack, type StackLayout } from './message-stacks.ts';
 import type { Scene, SceneMessage } from './scene.ts';
 

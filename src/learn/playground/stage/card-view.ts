@@ -3,12 +3,13 @@
  * Renders a server's *card*: its box in the picture of the cluster. A card shows the server's
  * status, the latest instances of its chain, the votes it has collected, and short notes.
  */
-import type { Instance, Scene, SceneServer, Votes } from '../scene.ts';
-import type { SceneLayout } from '../scene-layout.ts';
+
+import { buttonOrDiv, h, type Props, svgElement } from '../ui/dom.ts';
+import { positionStyle } from '../ui/lengths.ts';
 import { valueView } from './coloured.ts';
-import { buttonOrDiv, h, type Props, svgElement } from './dom.ts';
 import { hueVariables } from './hues.ts';
-import { positionStyle } from './lengths.ts';
+import type { Instance, Scene, SceneServer, Votes } from './scene.ts';
+import type { SceneLayout } from './scene-layout.ts';
 
 type SizeClass = SceneLayout['sizeClass'];
 

@@ -5,11 +5,11 @@
  * arrive gets an arrow, and each other message a small triangle (a marker).
  */
 import type { Uid } from '../../../composable-paxos.ts';
-import type { Box, Point, Size } from '../geometry.ts';
-import { formatSceneMessage, type Scene, type SceneMessage, type VoteGroup } from '../scene.ts';
-import type { MessageMarker, SceneLayout } from '../scene-layout.ts';
-import { type Props, svgElement } from './dom.ts';
+import { type Props, svgElement } from '../ui/dom.ts';
+import type { Box, Point, Size } from '../ui/geometry.ts';
 import { hueOf } from './hues.ts';
+import { formatSceneMessage, type Scene, type SceneMessage, type VoteGroup } from './scene.ts';
+import type { MessageMarker, SceneLayout } from './scene-layout.ts';
 
 /** A connection is `whole` if it works, `half` if one direction is cut, and `cut` if both are. */
 export type ConnectionState = 'cut' | 'half' | 'whole';

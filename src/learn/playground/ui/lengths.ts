@@ -3,7 +3,7 @@
  * Converts between screen pixels and layout pixels. The stage is laid out for a root font size of
  * 16 px, and scales with the font in larger windows.
  */
-import type { Box, Size } from '../geometry.ts';
+import type { Box, Size } from './geometry.ts';
 
 const ROOT_FONT_PX = 16;
 

@@ -7,8 +7,15 @@
  * The *strip* above the scene shows the chosen values.
  */
 import type { Uid } from '../../../composable-paxos.ts';
-import type { Box } from '../geometry.ts';
-import type { MessageStack } from '../message-stacks.ts';
+import { buttonOrDiv, h, type Props, replaceContent } from '../ui/dom.ts';
+import type { Box } from '../ui/geometry.ts';
+import { positionStyle, rem, sizeOf } from '../ui/lengths.ts';
+import { cardView } from './card-view.ts';
+import { chosenStripView } from './chosen-strip-view.ts';
+import { colouredTextView } from './coloured.ts';
+import { type ConnectionHandlers, connectionsView, proposerHueStyle } from './connections-view.ts';
+import { hueOf } from './hues.ts';
+import type { MessageStack } from './message-stacks.ts';
 import {
   formatMessageRoute,
   formatSceneMessage,
@@ -16,21 +23,14 @@ import {
   type SceneMessage,
   type SceneServer,
   serversInBothGroups,
-} from '../scene.ts';
+} from './scene.ts';
 import {
   type Density,
   layOutScene,
   type SceneArea,
   type SceneLayout,
   sceneArea,
-} from '../scene-layout.ts';
-import { cardView } from './card-view.ts';
-import { chosenStripView } from './chosen-strip-view.ts';
-import { colouredTextView } from './coloured.ts';
-import { type ConnectionHandlers, connectionsView, proposerHueStyle } from './connections-view.ts';
-import { buttonOrDiv, h, type Props, replaceContent } from './dom.ts';
-import { hueOf } from './hues.ts';
-import { positionStyle, rem, sizeOf } from './lengths.ts';
+} from './scene-layout.ts';
 
 /**
  * The attributes and listeners for each kind of element. An element without them is not

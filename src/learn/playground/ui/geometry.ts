@@ -3,7 +3,7 @@
  * ellipse. The label of a message goes beside the line that connects its sender and its receiver,
  * where it covers nothing else.
  */
-import type { Uid } from '../../composable-paxos.ts';
+import type { Uid } from '../../../composable-paxos.ts';
 
 export interface Point {
   readonly x: number;

@@ -1,8 +1,9 @@
 /// <reference lib="dom" />
 /** Renders text in which each value has the colour of the server that it was submitted to. */
-import type { Scene } from '../scene.ts';
-import { h } from './dom.ts';
+
+import { h } from '../ui/dom.ts';
 import { hueOf } from './hues.ts';
+import type { Scene } from './scene.ts';
 
 /** The parts of a scene that decide a value's colour. */
 type ValueColours = Pick<Scene, 'owners' | 'servers'>;

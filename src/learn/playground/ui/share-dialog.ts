@@ -2,9 +2,10 @@
 /**
  * The dialog that the Share button opens. It adds itself to the document, so any page can open it.
  */
-import { shareWarnings } from '../share-warnings.ts';
+
 import { button } from './controls.ts';
 import { h } from './dom.ts';
+import { shareWarnings } from './share-warnings.ts';
 
 /** Returns the URL of this page with another fragment, which is given without the `#`. */
 export function urlWithFragment(fragment: string): string {

@@ -5,9 +5,15 @@
  * message never covers another message or a card, because the cards show the state that the user
  * needs to see.
  */
-import type { Uid } from '../../composable-paxos.ts';
-import { measureText } from '../../trace/diagram/text-width.ts';
-import { type Box, type ConnectionLabel, type Point, placeBeside, type Size } from './geometry.ts';
+import type { Uid } from '../../../composable-paxos.ts';
+import { measureText } from '../../../trace/diagram/text-width.ts';
+import {
+  type Box,
+  type ConnectionLabel,
+  type Point,
+  placeBeside,
+  type Size,
+} from '../ui/geometry.ts';
 import { formatSceneMessage, type Scene, type SceneMessage } from './scene.ts';
 
 /** The height of a message and the gap below it. */
