@@ -2,12 +2,14 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { Lesson } from '../../src/learn/playground/lesson.ts';
+import { compressText } from '../../src/learn/playground/compression.ts';
+import { openFreePlay } from '../../src/learn/playground/places.ts';
 import { formatScript, parseScript } from '../../src/learn/playground/script.ts';
 import { decompressStory } from '../../src/learn/playground/share.ts';
 import { replaySharedRun } from '../../src/learn/playground/shared-run.ts';
 import { listDecisions } from '../support/decisions-of-run.ts';
 import { quickSample } from '../support/extent.ts';
+import { openFragment } from '../support/playground-state.ts';
 import { editText } from '../support/sources.ts';
 import { releasesWith, storedData } from '../support/stored-data.ts';
 
@@ -48,6 +50,35 @@ for (const release of releasesWith('shared-runs.ndjson')) {
   });
 }
 
+test('each kind of URL of 2.0 opens where its author was, and can be undone to its start', async () => {
+  const lines = readFileSync(storedData('2.0', 'playground-urls.ndjson'), 'utf8')
+    .trim()
+    .split('\n');
+  const subjects: unknown[] = [];
+  for (const { fragment, inFlight } of lines.map((line) => JSON.parse(line))) {
+    const playground = await openFragment(fragment);
+    const { session, goal, story, lesson, hintsShown, isExpert, notice } = playground;
+    assert.deepEqual(
+      [session.stage?.inFlight.map(({ name }) => name).sort(), notice],
+      [inFlight, ''],
+    );
+    subjects.push([goal?.name ?? story?.name ?? lesson?.title, hintsShown, isExpert]);
+    while (playground.history.canUndo) playground.undo();
+    assert.deepEqual(
+      session.stage?.servers.map(({ promisedId }) => promisedId),
+      [null, null, null],
+    );
+  }
+  assert.deepEqual(subjects, [
+    ['refused', 1, false],
+    [undefined, 0, false],
+    ['refused', 1, true],
+    ['02-duel', 0, true],
+    [undefined, 0, true],
+    ['I broke Paxos in 4 moves', 0, false],
+  ]);
+});
+
 test('a run without bids says so, and survives undo, sharing and the lesson view', async () => {
   const { story, decisions } = await readChangedRun();
   const { session, notice } = await open(story);
@@ -57,7 +88,9 @@ test('a run without bids says so, and survives undo, sharing and the lesson view
   session.execute(lastMove); // replays all earlier moves
   assert.deepEqual(listDecisions(session), decisions);
   assert.equal(formatScript(session.executedItems()), story);
-  assert.deepEqual(listDecisions(new Lesson(session.script).session), decisions);
+  const lesson = await openFragment(`lie=${await compressText(story)}`);
+  assert.deepEqual(listDecisions(lesson.session), decisions);
+  assert.deepEqual(listDecisions(openFreePlay(lesson).session), decisions);
 });
 
 for (const [feature, edit] of Object.entries({

@@ -42,7 +42,7 @@ export function renderPlaygroundHtml(
     ...metaTags,
     `<style>${VARIABLES}${style}</style>`,
     '</head>',
-    `<body data-mode="invent"${bookAttribute}>`,
+    `<body${bookAttribute}>`,
     body,
     `<script type="text/plain" id="stories">${stories}</script>`,
     `<script id="program">${escapeScript(program)}</script>`,

@@ -8,13 +8,13 @@ import { quorumOf } from '../../composable-paxos.ts';
 import { isEpaxosLink } from '../../epaxos/links.ts';
 import type { EventOf, TraceEvent } from '../../trace/events.ts';
 import { formatId } from '../../trace/text-providers.ts';
-import { formatShortValue, withCurlyQuotes } from './labels.ts';
+import { abridge } from '../../validation/mismatch.ts';
+import { formatShortValue, turnKey, withCurlyQuotes } from './labels.ts';
 import { formatMessageType } from './message-labels.ts';
-import type { StorySession } from './story-session.ts';
+import type { Step, StorySession } from './story-session.ts';
 
 /**
- * Returns a sentence for `event`, which is one of `events`, or null if the event is not of
- * interest.
+ * Returns a sentence for `event`, or null if it is not of interest. `events` are those of its turn.
  */
 type Formatter<Event> = (event: Event, events: readonly TraceEvent[]) => string | null;
 type EventFormatters = { readonly [Kind in TraceEvent['event']]?: Formatter<EventOf<Kind>> };
@@ -29,10 +29,13 @@ const EVENT_FORMATTERS: EventFormatters = {
   chosen: ({ server, value }) => `${server} learns that ${formatValue(value)} is chosen.`,
   // `told`, `seen` and `heard` occur only in EPaxos.
   told: describeCommitReceived,
-  crash: ({ server }) => `${server} has crashed. Its card shows what is on its disk.`,
-  start: ({ server }) => `${server} runs again, with what is on its disk.`,
+  crash: ({ server, lost }) =>
+    lost === 'disk'
+      ? `${server} has lost its disk.`
+      : `${server} has crashed. It keeps only what is on its disk.`,
+  start: ({ server }) => `${server} starts, with what is on its disk.`,
   refuse: describeNackSent,
-  refused: describeNackReceived,
+  refused: ({ server, from }) => `${server} receives the nack from ${from}, and ends its round.`,
   lead: describePromiseQuorum,
   accept: ({ server, from, value }) =>
     server === from
@@ -51,14 +54,18 @@ const EVENT_FORMATTERS: EventFormatters = {
   receive: describeReceive,
 };
 
-function describeNackSent({ server, to, promisedId }: EventOf<'refuse'>): string {
-  return server === to
-    ? `${server} gives up its own round: it has promised ${formatId(promisedId)} meanwhile.`
-    : `${server} refuses ${to}: it has promised ${formatId(promisedId)}.`;
-}
-
-function describeNackReceived({ server, from }: EventOf<'refused'>): string {
-  return `${server} receives the nack from ${from}. It steps down, and tries again later.`;
+/** Describes a refusal. A proposer sends its accepts before its own acceptor can refuse them. */
+function describeNackSent(
+  { server, to, promisedId }: EventOf<'refuse'>,
+  events: readonly TraceEvent[],
+): string {
+  const reason = `it has promised ${formatId(promisedId)}`;
+  if (server !== to) return `${server} refuses ${to}: ${reason}.`;
+  const [value] = events.flatMap((event) =>
+    event.event === 'send' && event.message.type === 'accept' ? [event.message.proposalValue] : [],
+  );
+  if (value === undefined) return `${server} refuses its own proposal: ${reason}.`;
+  return `${server} asks the others to accept ${formatValue(value)}, but refuses it itself: ${reason}.`;
 }
 
 /** Describes the arrival of an EPaxos commit message. */
@@ -132,8 +139,9 @@ function describeReceive(receive: EventOf<'receive'>, events: readonly TraceEven
 export function summarizeEvents(events: readonly TraceEvent[]): string {
   for (const kind of Object.keys(EVENT_FORMATTERS) as (keyof EventFormatters)[]) {
     const event = events.findLast((candidate) => candidate.event === kind);
-    const format = EVENT_FORMATTERS[kind] as Formatter<TraceEvent>;
-    const sentence = event === undefined ? null : format(event, events);
+    if (event === undefined) continue;
+    const turn = events.filter((other) => turnKey(other) === turnKey(event));
+    const sentence = (EVENT_FORMATTERS[kind] as Formatter<TraceEvent>)(event, turn);
     if (sentence !== null) return sentence;
   }
   return '';
@@ -167,9 +175,27 @@ export function summarizeMove(
   const index = start + Math.max(0, lastWait);
   const step = steps[index];
   if (step === undefined) return '';
-  const summary = summarizeEvents(events.slice(step.firstEvent, steps[index + 1]?.firstEvent));
+  return summarizeStep(step, events.slice(step.firstEvent, steps[index + 1]?.firstEvent));
+}
+
+/** Describes the latest turn of the command that the session shows, which may be half played. */
+export function summarizeLastTurn({
+  steps,
+  events,
+}: Pick<StorySession, 'steps' | 'events'>): string {
+  const step = steps.findLast(({ item }) => item.kind === 'command');
+  if (step === undefined) return '';
+  const ofStep = events.slice(step.firstEvent);
+  const isInLastTurn = (event: TraceEvent) => turnKey(event) === turnKey(ofStep.at(-1) ?? event);
+  return summarizeStep(step, ofStep.filter(isInLastTurn));
+}
+
+function summarizeStep({ item: { text }, lines }: Step, events: readonly TraceEvent[]): string {
+  const summary = summarizeEvents(events);
   if (summary !== '') return summary;
-  const { text } = step.item;
-  const [pattern, sentence] = COMMAND_SUMMARIES.find(([command]) => command.test(text)) ?? [];
-  return pattern === undefined ? `${text}.` : text.replace(pattern, sentence ?? '');
+  // A command that has only printed a note, such as that it found no message, has had no effect.
+  const [line] = lines;
+  if (line?.stamp === null && events.length === 0) return `${abridge(text)} ${line.text}`;
+  const [pattern, sentence = ''] = COMMAND_SUMMARIES.find(([command]) => command.test(text)) ?? [];
+  return pattern === undefined ? `${abridge(text)}.` : text.replace(pattern, sentence);
 }

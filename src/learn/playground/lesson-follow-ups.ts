@@ -87,6 +87,17 @@ export const NEXT_GOAL_BY_GOAL: Readonly<Record<string, string>> = {
   'two-values': 'old-news', // after that, a stale master
 };
 
+/** Returns the URL fragment of what follows a goal: another goal, the next lesson, or free play. */
+export function fragmentAfterGoal(name: string): string {
+  const nextGoal = NEXT_GOAL_BY_GOAL[name];
+  if (nextGoal !== undefined) return `exercise=${nextGoal}`;
+  const leadsHere = (goal: string | undefined): boolean =>
+    goal !== undefined && (goal === name || leadsHere(NEXT_GOAL_BY_GOAL[goal]));
+  const index = Object.values(LESSON_FOLLOW_UPS).findIndex(({ goal }) => leadsHere(goal));
+  const nextLesson = index < 0 ? undefined : Object.keys(LESSON_FOLLOW_UPS)[index + 1];
+  return nextLesson === undefined ? 'play' : `lesson=${nextLesson}`;
+}
+
 /** Returns a lesson's name in URLs, which omits the number: `04-orphan` becomes `orphan`. */
 export function lessonSlug(name: string): string {
   return name.replace(/^[0-9]+-/, '');

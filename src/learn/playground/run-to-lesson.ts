@@ -8,15 +8,8 @@ import { summarizeMove } from './event-summary.ts';
 import { formatScript, type ScriptItem } from './script.ts';
 import type { StorySession } from './story-session.ts';
 
-/**
- * Returns the lesson as the text of a story. The first `setupLength` items set up the cluster.
- * `moveStarts` has the index at which each move starts; by default, every later item is a move.
- */
-export function runToLesson(
-  session: StorySession,
-  setupLength: number,
-  moveStarts: readonly number[] = [...session.steps.keys()].slice(setupLength),
-): string {
+/** Returns the lesson as the text of a story. `moveStarts` has the first item of each move. */
+export function runToLesson(session: StorySession, moveStarts: readonly number[]): string {
   const { steps, violations } = session;
   const heading = (text: string): ScriptItem => ({ kind: 'paragraph', text, isHeading: true });
   // One violation often causes others. The lowest invariant number is the most informative.
@@ -28,7 +21,7 @@ export function runToLesson(
     return [...items, heading(`${index + 1}. ${summarizeMove(session, start, end)}`)];
   });
   const title = `I broke Paxos in ${moveStarts.length} moves`;
-  const setupItems = steps.slice(0, setupLength).map(({ item }) => item);
+  const setupItems = steps.slice(0, moveStarts[0]).map(({ item }) => item);
   const invariantText = invariant === undefined ? '' : ` The invariant: ${invariant.sentence}.`;
   return formatScript([
     heading(title), // the title of the lesson

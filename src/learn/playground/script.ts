@@ -26,6 +26,13 @@ export type ScriptItem = (Paragraph | { readonly kind: 'command'; readonly text:
   readonly isWithoutBids?: boolean;
 };
 
+/** A story that the page offers. */
+export interface NamedStory {
+  /** The file name without its extension, such as `02-duel`. */
+  readonly name: string;
+  readonly text: string;
+}
+
 /** The maximum number of commands in a story. */
 export const MAX_STORY_COMMANDS = 10_000;
 

@@ -9,42 +9,40 @@
  * - `#free`: an idle cluster in the expert view.
  * - `#lesson=first-round:3`: a lesson, advanced by three steps.
  * - `#lessons`: the lesson that was open last.
- * - `#exercise=…`: an exercise, in the lesson view.
+ * - `#exercise=…`: an exercise.
  * - `#lie=…`: a user's run that violates an invariant, presented as a lesson.
  *   `#lie=…:3` advances it by three steps.
- * - `#play`: an idle cluster in the lesson view.
- * - `#run=…`: the user's moves in an exercise, in free play or in the expert view.
+ * - `#play`: an idle cluster.
+ * - `#run=…`: the user's moves in an exercise, in a story or in free play.
  * - `#invent=…`: the page "Invent it", where the user designs a consensus protocol. The value is a
  *   tutorial step, or the user's four design choices, such as `yes,always,one,own`.
  *
- * The lesson view has only a few controls, and the expert view has all. The `kind` of a parsed
- * route is the keyword of its fragment.
+ * The `kind` of a parsed route is the keyword of its fragment.
  */
 import { compressText, decompressText } from './compression.ts';
 import { parseSavedRun, type SavedRun } from './saved-run.ts';
 import { MAX_STORY_COMMANDS } from './script.ts';
 
-/** A parsed URL fragment that opens the expert view. */
-export type ExpertRoute =
+/** A parsed URL fragment that names a run. */
+export type RunRoute =
   | { readonly kind: 'story'; readonly text: string }
-  | { readonly kind: 'break' | 'goal'; readonly name: string }
+  | { readonly kind: 'break' | 'goal' | 'exercise'; readonly name: string }
   /** `item` is the number of paragraphs and commands to play first. Null opens the beginning. */
   | { readonly kind: 'at'; readonly name: string; readonly item: number | null }
-  | { readonly kind: 'free' };
-
-/** A parsed URL fragment. */
-export type PlaygroundRoute =
-  | ExpertRoute
   /** A run that violates an invariant. `text` is the lesson that replays it. */
   | { readonly kind: 'lie'; readonly text: string; readonly pressed: number }
   | { readonly kind: 'run'; readonly run: SavedRun }
-  | { readonly kind: 'exercise'; readonly name: string }
   /** `pressed` is the number of steps to play first: how often the main button was pressed. */
   | { readonly kind: 'lesson'; readonly name: string; readonly pressed: number }
-  | { readonly kind: 'invent'; readonly name: string }
-  | { readonly kind: 'play' | 'lessons' };
+  | { readonly kind: 'play' | 'free' };
 
-/** What a view shows, in a form that a URL can hold. */
+/** A parsed URL fragment. */
+export type PlaygroundRoute =
+  | RunRoute
+  | { readonly kind: 'invent'; readonly name: string }
+  | { readonly kind: 'lessons' };
+
+/** What the page shows, in a form that a URL can hold. */
 export interface Place {
   /** The lesson, exercise or story. Places with the same topic share one entry of the history. */
   readonly topic: string;

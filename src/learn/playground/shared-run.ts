@@ -13,7 +13,7 @@ const WITHOUT_BIDS_NOTICE =
   'its moves do not fit servers that raise the proposal number of a value that keeps losing.';
 
 /** Plays a session to its end. Throws if a move fails. */
-type Play = (session: StorySession) => void | Promise<void>;
+export type Play = (session: StorySession) => void | Promise<void>;
 
 interface Replay {
   readonly session: StorySession;

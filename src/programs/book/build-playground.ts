@@ -7,8 +7,7 @@ import { listFiles } from '../../io/cli/list-files.ts';
 import { renderPlaygroundHtml } from '../../learn/app/page-html.ts';
 import { compressText } from '../../learn/playground/compression.ts';
 import { checkLesson } from '../../learn/playground/lesson.ts';
-import type { NamedStory } from '../../learn/playground/page/expert-state.ts';
-import { formatScript, parseScript } from '../../learn/playground/script.ts';
+import { formatScript, type NamedStory, parseScript } from '../../learn/playground/script.ts';
 
 const PROJECT = join(import.meta.dirname, '..', '..', '..');
 const STORIES = join(PROJECT, 'test', 'stories');

@@ -2,8 +2,7 @@
 import { basename } from 'node:path';
 import { describeError, Failure } from '../../io/cli/failure.ts';
 import { rewriteCommandsForNpx, shellQuote } from '../../io/cli/invocation.ts';
-import type { NamedStory } from '../../learn/playground/page/expert-state.ts';
-import { formatScript, parseScript } from '../../learn/playground/script.ts';
+import { formatScript, type NamedStory, parseScript } from '../../learn/playground/script.ts';
 import { isTextbookStory } from '../../learn/textbook/story.ts';
 import { parseAndExecute, readStory } from '../simulate/story-file.ts';
 

@@ -8,6 +8,7 @@
 
 import type { Uid } from '../../composable-paxos.ts';
 import { LeaderlessReplica } from '../../epaxos/replicas.ts';
+import { fitsValueLimit, MAX_VALUE_BYTES } from '../../fields.ts';
 import type { SessionRequest } from '../../layers/clients/session.ts';
 import type { ClientMessage } from '../../messages.ts';
 import { withPreferredMaster } from '../../store/leader-preference.ts';
@@ -406,6 +407,11 @@ export class StoryActions {
   }
 
   #fromClient(uid: Uid, message: ClientMessage, client?: string): void {
+    if ('value' in message && !fitsValueLimit(message.value)) {
+      return this.#note(
+        `(not sent: servers refuse a value above ${MAX_VALUE_BYTES} bytes as JSON)`,
+      );
+    }
     const isServerDown = this.machine(uid).replica === null;
     if (isServerDown) this.#noteNoTarget('the server is down', { isServerDown });
     this.#clients.recordRequest(client ?? null, message);

@@ -2,16 +2,13 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
-import { listFiles } from '../../../src/io/cli/list-files.ts';
 import { GOALS } from '../../../src/learn/playground/goals.ts';
-import { checkLesson, Lesson } from '../../../src/learn/playground/lesson.ts';
-import {
-  firstDeliveredMessage,
-  formatStepLabel,
-} from '../../../src/learn/playground/lesson-commands.ts';
+import { checkLesson, type Page } from '../../../src/learn/playground/lesson.ts';
+import { formatStepLabel } from '../../../src/learn/playground/lesson-commands.ts';
 import { LESSON_FOLLOW_UPS, lessonSlug } from '../../../src/learn/playground/lesson-follow-ups.ts';
+import { openLesson } from '../../../src/learn/playground/places.ts';
+import type { Playground } from '../../../src/learn/playground/playground.ts';
 import { quorumAttempts } from '../../../src/learn/playground/quorum-attempts.ts';
-import { buildScene } from '../../../src/learn/playground/scene-of-run.ts';
 import { formatScript, parseScript } from '../../../src/learn/playground/script.ts';
 import { parseFragment } from '../../../src/learn/playground/share.ts';
 import { buildSketch } from '../../../src/learn/playground/sketch.ts';
@@ -24,34 +21,35 @@ import {
 } from '../../../src/learn/playground/stage/scene.ts';
 import { findLessonProblems } from '../../../src/programs/book/build-playground.ts';
 import { executeStory } from '../../../src/simulator/stories/story.ts';
+import { CATALOGUE } from '../../support/playground-state.ts';
 import { projectUrl } from '../../support/project.ts';
 import { adviseOnWaits } from '../../tools/rewrite/waits.ts';
 
-const DIRECTORY = projectUrl('test/stories/lessons/');
 const VERSION_1_DIRECTORY = projectUrl('test/stored-data/1.0/');
-const LESSONS = listFiles(DIRECTORY, '.txt').map((file) => {
-  return {
-    name: file.replace(/\.txt$/, ''),
-    story: readFileSync(new URL(file, DIRECTORY), 'utf8'),
-  };
-});
+const LESSONS = CATALOGUE.lessons.map(({ name, text }) => ({ name, story: text }));
 
-/** The lessons whose statements are checked. Any other already fails the first test below. */
-const FITTING_LESSONS = LESSONS.filter(({ story }) => {
-  const lesson = new Lesson(story, { isLenient: true });
-  lesson.goTo(lesson.stepCount);
-  return lesson.misfit === null;
-});
-
-function loadLesson(name: string): Lesson {
-  const found = LESSONS.find((lesson) => lessonSlug(lesson.name) === name);
-  return new Lesson(found?.story ?? '');
+function openAt(story: string, step: number): Playground {
+  return openLesson([{ name: 'any', text: story }], 'any', step);
 }
 
-function currentScene({ session, nextCommands }: Lesson): Scene {
-  const scene = buildScene(session, firstDeliveredMessage(nextCommands, session.stage));
-  assert.ok(scene !== null);
-  return scene;
+/** The lessons whose statements are checked. Any other already fails the first test below. */
+const FITTING_LESSONS = LESSONS.filter(({ story }) => openAt(story, 99).notice === '');
+
+function loadLesson(name: string, step: number): Playground {
+  return openAt(LESSONS.find((lesson) => lessonSlug(lesson.name) === name)?.story ?? '', step);
+}
+
+/** Presses through a lesson, and yields it at each step, with its page. */
+function* stepsOf(story: string): Generator<[Playground, Page]> {
+  const playground = openAt(story, 0);
+  for (; ; playground.press()) {
+    yield [playground, playground.lesson?.pageAt(playground.step) ?? assert.fail()];
+    if (playground.progress === 'reached') return;
+  }
+}
+
+function currentScene(playground: Playground): Scene {
+  return playground.sceneWith(playground.nextMessage) ?? assert.fail('no cluster');
 }
 
 /** Formats a server's chain, for example `#1 ★ bread | #2 milk 2.A`. */
@@ -82,17 +80,14 @@ suite('The playground lesson', () => {
     });
 
     test(`${name} has a unique heading and a specific button label at every step`, () => {
-      const lesson = new Lesson(story);
       const headings = new Set<string>();
-      for (let pressed = 0; pressed <= lesson.stepCount; pressed += 1) {
-        lesson.goTo(pressed);
-        headings.add(lesson.page.heading);
-        assert.ok(lesson.page.paragraphs.length > 0, lesson.page.heading);
-        if (lesson.isOver) continue;
-        const message = `STEP_LABELS has no label for ${lesson.nextCommands.join(', ')}`;
-        assert.notEqual(formatStepLabel(lesson.nextCommands), 'Go on', message);
+      for (const [{ lesson, step, progress }, { heading, paragraphs }] of stepsOf(story)) {
+        assert.equal(headings.add(heading).size, step + 1, heading);
+        assert.ok(paragraphs.length > 0, heading);
+        const commands = lesson?.commandsAfter(step) ?? [];
+        const message = `STEP_LABELS has no label for ${commands.join(', ')}`;
+        assert.ok(progress === 'reached' || formatStepLabel(commands) !== 'Go on', message);
       }
-      assert.equal(headings.size, lesson.stepCount + 1);
     });
 
     test(`${name} links to its own goal and to a section of the book`, () => {
@@ -126,28 +121,26 @@ suite('The playground lesson', () => {
 
 suite('The lesson "orphan"', () => {
   test('asks its quiz question before a step, and shows the solution after that step', () => {
-    const lesson = loadLesson('orphan');
-    lesson.goTo(4);
-    const { asked } = lesson.page;
+    const playground = loadLesson('orphan', 4);
+    const lesson = playground.lesson ?? assert.fail();
+    const { asked } = lesson.pageAt(4);
     assert.equal(asked?.text, 'What will C propose?');
-    const before = lesson.verdict;
+    const before = lesson.verdictAt(4);
     assert.equal(before, null);
-    lesson.selectAnswer(0);
-    lesson.selectAnswer(7);
-    assert.equal(lesson.answer, 0);
-    lesson.goTo(5);
-    assert.equal(lesson.verdict?.chosen, asked?.answers[0]);
-    assert.equal(lesson.verdict?.right, asked?.answers[1]);
-    lesson.goTo(4);
-    assert.deepEqual([lesson.answer, lesson.stepIndex], [0, 4]);
+    assert.equal(playground.mainButtonLabel, 'Show me');
+    lesson.answers.set(4, 0);
+    playground.press();
+    const [chosen, right] = asked?.answers ?? [];
+    assert.deepEqual(lesson.verdictAt(playground.step), { chosen, right });
+    playground.undo();
+    assert.deepEqual([playground.step, playground.mainButtonLabel], [4, 'Deliver the promise']);
   });
 
   test('shows the promises, the saved state of a crashed server, and the next message', () => {
-    const lesson = loadLesson('orphan');
-    lesson.goTo(4);
+    const lesson = loadLesson('orphan', 4);
     const { stage, events } = lesson.session;
     assert.ok(stage !== null);
-    const next = firstDeliveredMessage(lesson.nextCommands, stage);
+    const next = lesson.nextMessage;
     assert.equal(next?.name, 'B->C promise 1st');
     const scene = currentScene(lesson);
     const [a, b, c] = scene.servers;
@@ -213,10 +206,8 @@ const MIN_CLAIMS_PER_LESSON = 2;
 test('every statement about a server in the text of a lesson matches its simulated state', () => {
   let claims = 0;
   for (const { name, story } of FITTING_LESSONS) {
-    const lesson = new Lesson(story);
-    for (let pressed = 0; pressed <= lesson.stepCount; pressed += 1) {
-      lesson.goTo(pressed);
-      const { heading, paragraphs } = lesson.page;
+    for (const [lesson, page] of stepsOf(story)) {
+      const { heading, paragraphs } = page;
       const { servers } = currentScene(lesson);
       for (const [pattern, isTrue] of CLAIMS) {
         for (const [claim, uids = '', value = ''] of [heading, ...paragraphs]
@@ -226,7 +217,7 @@ test('every statement about a server in the text of a lesson matches its simulat
           for (const server of servers.filter(({ uid }) => uids.split(' and ').includes(uid))) {
             assert.ok(
               isTrue(server, value),
-              `${name}:${pressed}: ${claim}: ${formatChain(server)}`,
+              `${name}:${lesson.step}: ${claim}: ${formatChain(server)}`,
             );
           }
         }
@@ -239,8 +230,7 @@ test('every statement about a server in the text of a lesson matches its simulat
 suite('The list of chosen values in a lesson', () => {
   /** Formats the strip as `pear | apple | `. A collision is `apple banana`. */
   function stripAt(name: string, pressed = Number.POSITIVE_INFINITY): string {
-    const lesson = loadLesson(name);
-    lesson.goTo(pressed);
+    const lesson = loadLesson(name, pressed);
     const { chosen } = currentScene(lesson);
     return chosen.map(({ values }) => values.join(' ')).join(' | ');
   }
@@ -263,13 +253,11 @@ suite('The list of chosen values in a lesson', () => {
 
   test('has every value that a lesson calls chosen', () => {
     for (const { name, story } of FITTING_LESSONS) {
-      const lesson = new Lesson(story);
-      for (let pressed = 0; pressed <= lesson.stepCount; pressed += 1) {
-        lesson.goTo(pressed);
-        const text = [lesson.page.heading, ...lesson.page.paragraphs].join(' ');
+      for (const [lesson, page] of stepsOf(story)) {
+        const text = [page.heading, ...page.paragraphs].join(' ');
         const values = currentScene(lesson).chosen.flatMap((slot) => slot.values);
         for (const [, value = ''] of text.matchAll(/"([\w ]+)" (?:is|stays) chosen/g)) {
-          assert.ok(values.includes(value), `${name}:${pressed}: ${value}`);
+          assert.ok(values.includes(value), `${name}:${lesson.step}: ${value}`);
         }
       }
     }
@@ -298,8 +286,7 @@ suite('The list of chosen values in a lesson', () => {
 suite('The groups of servers that a lesson highlights', () => {
   /** Returns the groups, such as `accepted “hello”: A B`, then the servers that they share. */
   function groupsAt(name: string, pressed: number): readonly string[] {
-    const lesson = loadLesson(name);
-    lesson.goTo(pressed);
+    const lesson = loadLesson(name, pressed);
     const scene = currentScene(lesson);
     const groups = scene.groups.map(({ label, uids }) => `${label}: ${uids.toSorted().join(' ')}`);
     return [...groups, serversInBothGroups(scene).join(' ')];
@@ -313,8 +300,7 @@ suite('The groups of servers that a lesson highlights', () => {
   });
 
   test('show that every quorum has a server that knows the chosen value', () => {
-    const lesson = loadLesson('why-it-stays-chosen');
-    lesson.goTo(4);
+    const lesson = loadLesson('why-it-stays-chosen', 4);
     const quorums = possibleQuorums(currentScene(lesson)).map(({ uids, knowingUids, isNow }) => [
       uids.join(''),
       knowingUids.join(''),
@@ -328,9 +314,8 @@ suite('The groups of servers that a lesson highlights', () => {
   });
 
   test('show the values held by a quorum only after a proposer has queried it', () => {
-    const lesson = loadLesson('why-it-stays-chosen');
     const resultsAt = (pressed: number) => {
-      lesson.goTo(pressed);
+      const lesson = loadLesson('why-it-stays-chosen', pressed);
       const attempts = quorumAttempts(currentScene(lesson), lesson.session.events);
       return attempts.map(({ result }) => result);
     };
@@ -355,10 +340,8 @@ suite('The groups of servers that a lesson highlights', () => {
 });
 
 suite('The lesson "nobody-leads"', () => {
-  const lesson = loadLesson('nobody-leads');
   const serversAt = (pressed: number) => {
-    lesson.goTo(pressed);
-    return currentScene(lesson).servers;
+    return currentScene(loadLesson('nobody-leads', pressed)).servers;
   };
 
   test('shows the pending commands, and which servers have replied', () => {
@@ -375,7 +358,7 @@ suite('The lesson "nobody-leads"', () => {
 
   test('ends with the same command order on every server', () => {
     const order = '#2 ★ set fan 3 | #4 ★ set lamp on | #5 ★ set lamp off';
-    assert.deepEqual(serversAt(lesson.stepCount).map(formatChain), [order, order, order]);
+    assert.deepEqual(serversAt(99).map(formatChain), [order, order, order]);
   });
 });
 
@@ -427,14 +410,14 @@ suite('Lesson validation', () => {
   });
 });
 
-suite('A lenient lesson whose run has changed', () => {
+suite('A lesson whose run has changed', () => {
   const misfitsOf = (...middle: readonly string[]) => {
     const blocks = ['# story format 2', 'cluster A B', '# One.', 'start A', '# Two.', ...middle];
-    const lesson = new Lesson([...blocks, '# Three.'].join('\n\n'), { isLenient: true });
-    return [2, 1, 0].map((stepIndex) => {
-      lesson.goTo(stepIndex);
-      assert.deepEqual(lesson.nextDeliveries, []);
-      return lesson.misfit;
+    const playground = openAt([...blocks, '# Three.'].join('\n\n'), 2);
+    return [2, 1, 0].map(() => {
+      const [, misfit = null] = /edited code: (.*)/.exec(playground.notice) ?? [];
+      playground.undo();
+      return misfit;
     });
   };
   const question = '# ? Who?\n# - A => No.\n# + B => Yes.\n# ! never';
@@ -457,9 +440,7 @@ suite('A lesson that quotes a line of version 1.14', () => {
     const question = `# ? What now?\n# - A => No.\n# + B => Yes.\n# ! ${proof}`;
     const start = ['# story format 2', `cluster A B C ${cluster}`, '# One.', 'start A B C'];
     const blocks = [...start, 'deliver all', before, '# Two.', question, command, '# Three.'];
-    const lesson = new Lesson(blocks.join('\n\n'), { isLenient: true });
-    lesson.goTo(2);
-    return lesson.misfit === null;
+    return openAt(blocks.join('\n\n'), 2).notice === '';
   };
   const request = 'request A c1 set color blue';
 

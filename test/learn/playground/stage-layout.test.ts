@@ -1,48 +1,38 @@
 /** Tests the layout of the playground's stage: no element overlaps another. */
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
-import { listFiles } from '../../../src/io/cli/list-files.ts';
-import type { Membership, ServerSnapshot } from '../../../src/learn/playground/cluster-snapshot.ts';
+import type { ServerSnapshot } from '../../../src/learn/playground/cluster-snapshot.ts';
 import {
   exampleMembershipChange,
-  formatServerStatus,
   possibleMembershipChanges,
 } from '../../../src/learn/playground/labels.ts';
-import { Lesson } from '../../../src/learn/playground/lesson.ts';
-import { firstDeliveredMessage } from '../../../src/learn/playground/lesson-commands.ts';
 import { toSceneMessage } from '../../../src/learn/playground/message-labels.ts';
 import { buildScene } from '../../../src/learn/playground/scene-of-run.ts';
 import {
-  layOutMessageStacks,
-  type StackLayout,
-} from '../../../src/learn/playground/stage/message-stacks.ts';
-import {
+  EMPTY_SCENE,
   formatSceneMessage,
+  IDLE_SERVER,
   type SceneMessage,
 } from '../../../src/learn/playground/stage/scene.ts';
-import { layOutScene, sceneArea } from '../../../src/learn/playground/stage/scene-layout.ts';
-import type { StorySession } from '../../../src/learn/playground/story-session.ts';
 import {
-  type Box,
-  cardSize,
-  placeCards,
-  placeMenu,
-  type Size,
-} from '../../../src/learn/playground/ui/geometry.ts';
+  type Density,
+  layOutScene,
+  planScene,
+} from '../../../src/learn/playground/stage/scene-layout.ts';
+import type { StorySession } from '../../../src/learn/playground/story-session.ts';
+import type { Box, Size } from '../../../src/learn/playground/ui/geometry.ts';
 import type { Message } from '../../../src/messages.ts';
 import { Random } from '../../../src/simulator/world/random.ts';
 import { quickSample } from '../../support/extent.ts';
-import { projectUrl } from '../../support/project.ts';
 import { doAll, sessionAfterCommands } from '../../support/replayed-story.ts';
 
-/** Stage sizes for windows of 1280×720 and 1440×900, a phone of 360×640, and a smaller one. */
+/** Stage sizes for two windows, a phone held sideways, and one held upright. */
 const STAGES: readonly Size[] = [
   { width: 515, height: 455 },
   { width: 590, height: 610 },
-  { width: 360, height: 520 },
-  { width: 400, height: 340 },
+  { width: 400, height: 200 },
+  { width: 360, height: 150 },
 ];
 const SERVER_COUNTS = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 
@@ -82,26 +72,32 @@ function randomTraffic(servers: number, flightCount: number, seed: number) {
   return { uids, flights, cuts: connections.filter(() => random.chance(0.2)) };
 }
 
-/** Lays out a random stage, and returns its named boxes. */
-function layOutRandomStage(stage: Size, servers: number, flightCount: number, seed: number) {
+/** Lays out a random stage with cards of random heights, and returns its named boxes. */
+function layOutRandomStage(
+  room: Size,
+  servers: number,
+  flightCount: number,
+  seed: number,
+  density: Density = 'full',
+) {
   const { uids, flights, cuts } = randomTraffic(servers, flightCount, seed);
-  const { width, height } = cardSize(servers, stage);
-  const centres = placeCards(uids, stage, { width, height });
-  const layout = layOutMessageStacks(flights, cuts, centres, { width, height }, stage);
-  const cards = [...centres].map(([uid, at]) => ({ name: uid, ...at, width, height }));
-  return { cards, layout, labels: labelBoxes(layout), flights };
-}
-
-function labelBoxes({
-  stacks,
-  overflow,
-  cuts,
-}: StackLayout): readonly (Box & { readonly name: string })[] {
-  return [
-    ...stacks.map((stack) => ({ ...stack, name: `stack ${stack.from}${stack.to}` })),
-    ...(overflow === null ? [] : [{ ...overflow.at, name: 'overflow' }]),
-    ...[...cuts].map(([ends, box]) => ({ ...box, name: `cut ${ends}` })),
-  ];
+  const scene = {
+    ...EMPTY_SCENE,
+    servers: uids.map((uid) => ({ ...IDLE_SERVER, uid, headline: '' })),
+    messages: flights,
+    next: flights[0]?.name ?? null,
+    cuts,
+  };
+  const random = new Random('heights', seed);
+  const cardHeights = uids.map(() => 45 + random.below(50));
+  const plan = planScene(servers, room, density);
+  const layout = layOutScene(scene, plan, { room, cardHeights, messageHeight: 38 });
+  const { stacks, overflow, markers, nextMessage } = layout;
+  const labels = [...stacks, ...markers, ...layout.cuts.values(), overflow?.at, nextMessage]
+    .flatMap((box) => box ?? [])
+    .map((box, index) => ({ ...box, name: `label ${index}` }));
+  const cards = [...layout.cards].map(([name, box]) => ({ name, ...box }));
+  return { cards, layout, labels, flights, plan };
 }
 
 /** Asserts that all boxes are inside the stage, and that no two overlap. */
@@ -133,13 +129,14 @@ suite('The layout of the cluster view in the playground', () => {
     test(`fits ${servers} servers without overlaps, and accounts for every message`, () => {
       for (const stage of STAGES) {
         for (const messageCount of [3, 20, 100]) {
-          const { cards, layout, labels, flights } = layOutRandomStage(
+          const { cards, layout, labels, flights, plan } = layOutRandomStage(
             stage,
             servers,
             messageCount,
             messageCount,
           );
-          assertNoOverlap([...cards, ...labels], stage);
+          assertNoOverlap([...cards, ...labels], layout);
+          if (plan.messages === 'tray') continue; // the tray lists the messages
           // Each message is shown, counted in its pile, or counted among the others.
           const inStacks = layout.stacks.flatMap(({ shown, rest }) => [...shown, ...rest]);
           const all = [...inStacks, ...(layout.overflow?.messages ?? [])].map(({ name }) => name);
@@ -156,7 +153,7 @@ suite('The layout of the cluster view in the playground', () => {
   });
 
   test('shows the oldest message between each pair of servers in a cluster of three', () => {
-    for (const stage of STAGES.slice(0, 3)) {
+    for (const stage of STAGES.slice(0, 2)) {
       const { layout, flights } = layOutRandomStage(stage, 3, 60, 2);
       assert.equal(layout.overflow, null);
       for (const { from, to, shown } of layout.stacks) {
@@ -176,28 +173,14 @@ suite('The layout of the cluster view in the playground', () => {
     assert.ok(Math.hypot(stack.x - middle.x, stack.y - middle.y) < 120);
   });
 
-  test('keeps a menu inside the view, and clear of servers if possible', () => {
-    const menu = { width: 246, height: 122 };
+  test('grows a calm stage until the next message fits between the cards', () => {
     for (const stage of STAGES) {
-      const { cards, layout } = layOutRandomStage(stage, 5, 6, 4);
-      for (const owner of [...cards, ...layout.stacks]) {
-        assertNoOverlap([{ ...placeMenu(menu, owner, cards, stage), name: 'menu' }], stage);
+      for (const seed of [1, 2, 3, 4, 5, 6]) {
+        const { cards, labels, layout } = layOutRandomStage(stage, 3, 4, seed, 'calm');
+        assert.ok(layout.nextMessage !== null);
+        assertNoOverlap([...cards, ...labels], layout);
       }
     }
-    const stage = { width: 800, height: 600 };
-    const owner = { x: 400, y: 300, width: 130, height: 26 };
-    const size = { width: 178, height: 132 };
-    const below = { x: 400, y: 400, ...size };
-    const above = { x: 400, y: 200, ...size };
-    const right = { x: 600, y: 300, ...size };
-    const sideOf = (cards: readonly Box[]) => {
-      const { x, y } = placeMenu(menu, owner, cards, stage);
-      return [Math.sign(x - owner.x), Math.sign(y - owner.y)];
-    };
-    assert.deepEqual(sideOf([]), [0, 1]);
-    assert.deepEqual(sideOf([below]), [0, -1]);
-    assert.deepEqual(sideOf([below, above]), [1, 0]);
-    assert.deepEqual(sideOf([below, above, right]), [-1, 0]);
   });
 
   test('labels a message with its sender and its receiver', () => {
@@ -206,46 +189,6 @@ suite('The layout of the cluster view in the playground', () => {
     assert.equal(formatSceneMessage(message), 'A → B accept 12.A #12 "a rather long …"');
     assert.equal(formatSceneMessage(message, true), 'A → B accept 12.A');
   });
-});
-
-/** The size of a lesson's stage, by window size. */
-const LESSON_STAGES = {
-  '1440×900': { width: 756, height: 760 },
-  '1440×900, with a font of 24 px': { width: 640, height: 460 },
-  '1920×1080': { width: 775, height: 680 },
-  '1280×720': { width: 676, height: 580 },
-  'a tablet, 820×1180': { width: 820, height: 574 },
-  'a phone, 390×844': { width: 390, height: 400 },
-  'a phone held sideways, 844×390': { width: 544, height: 286 },
-  'a small phone, 360×640': { width: 360, height: 290 },
-};
-
-suite('The cluster view of each lesson', () => {
-  const directory = projectUrl('test/stories/lessons/');
-  /** The scene after each step of each lesson. */
-  const scenes = listFiles(directory, '.txt').flatMap((file) => {
-    const lesson = new Lesson(readFileSync(new URL(file, directory), 'utf8'));
-    return Array.from({ length: lesson.stepCount + 1 }, (_, pressed) => {
-      lesson.goTo(pressed);
-      const { session, nextCommands } = lesson;
-      const scene = buildScene(session, firstDeliveredMessage(nextCommands, session.stage));
-      assert.ok(scene !== null);
-      return { where: `${file}:${pressed}`, scene };
-    });
-  });
-
-  for (const [screen, stage] of Object.entries(LESSON_STAGES)) {
-    test(`fits without overlaps on this screen: ${screen}`, () => {
-      for (const { where, scene } of scenes) {
-        const area = sceneArea(scene, stage, 'calm');
-        const { cards, nextMessage } = layOutScene(scene, area, 'calm');
-        assert.equal(nextMessage?.message.name ?? null, scene.next, where);
-        const boxes = [...cards].map(([name, card]) => ({ name, ...card }));
-        const next = nextMessage === null ? [] : [{ ...nextMessage, name: 'the next message' }];
-        assertNoOverlap([...boxes, ...next], area, where);
-      }
-    });
-  }
 });
 
 suite('Membership in the cluster view of the playground', () => {
@@ -263,15 +206,10 @@ suite('Membership in the cluster view of the playground', () => {
     return card;
   }
 
-  test('the status of a server shows if it is non-voting, removed or not a member', () => {
-    const card = findCard(startCluster(), 'A');
-    const status = (membership: Membership, condition: ServerSnapshot['condition']) =>
-      formatServerStatus({ ...card, membership, condition }, 3);
-    assert.equal(status('voting', 'running'), 'idle');
-    assert.equal(status('passive', 'running'), 'no vote');
-    assert.equal(status('unknown', 'running'), 'non-member');
-    assert.equal(status('removed', 'down'), 'down, removed');
-    assert.equal(status('unknown', 'absent'), 'not started, non-member');
+  test('the card of a server says if it is removed, or not a member', () => {
+    const session = doAll(startCluster(), 'change A c1 remove C', 'deliver all');
+    const headlines = buildScene(session, null)?.servers.map(({ headline }) => headline);
+    assert.deepEqual(headlines, ['ready', 'ready', 'is removed', 'is no member']);
   });
 
   test('membership changes are sent to the master, if there is one', () => {

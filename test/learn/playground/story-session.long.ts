@@ -6,7 +6,7 @@ import { Random } from '../../../src/simulator/world/random.ts';
 import { assertReplayed, END, playAll, STORIES } from '../../support/replayed-story.ts';
 
 suite('A story session of 500 commands', () => {
-  test('seeks much faster than a full replay, and branches in at most three replays', () => {
+  test('seeks much faster than a full replay, and acts there in at most three replays', () => {
     const session = playAll(
       StorySession.fromStory('cluster A B C\n\nstart A B C\n\ndeliver all\n'),
     );

@@ -1,4 +1,4 @@
-/** Tests `StorySession`: replaying, seeking, branching, undo, and writing the story back. */
+/** Tests `StorySession`: replaying, seeking, undo, and writing the story back. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { landmarkAfter } from '../../../src/learn/playground/landmarks.ts';
@@ -154,94 +154,16 @@ suite('StorySession', () => {
     );
   });
 
-  test('keeps the old script as a branch if the user rewinds and gives a new command', () => {
+  test('replaces the rest of its script with a new command, and can switch back', () => {
     const session = playAll(StorySession.fromStory(readStoryFile('02-duel.txt')));
-    const { script } = session;
     const end = visibleSessionState(session);
     session.goTo({ itemCount: 8, momentIndex: END });
     session.execute('submit C mine');
     assert.equal(session.script.length, 9);
-    const ownRun = visibleSessionState(session);
-    const [branch] = session.branches;
-    assert.ok(branch !== undefined);
-    assert.deepEqual(branch.script, script);
-    session.switchTo(branch);
+    session.switchTo(end.script, end.place);
     assert.deepEqual(visibleSessionState(session), end);
-    assert.deepEqual(session.script, script);
-    const [other] = session.branches;
-    assert.ok(other !== undefined && session.branches.length === 1);
-    session.switchTo(other);
-    assert.deepEqual(visibleSessionState(session), ownRun);
-  });
-
-  test('keeps all branches when the script is forked again at an earlier point', () => {
-    const story = parseScript(readStoryFile('03-orphan.txt'));
-    const session = playAll(new StorySession(story));
-    const end = visibleSessionState(session);
-    const ownScripts = [12, 5].map((item) => {
-      session.goTo({ itemCount: item, momentIndex: END });
-      doAll(session, `submit C after ${item}`, 'drop all');
-      return session.script;
-    });
-    const [first] = session.branches;
-    assert.ok(first !== undefined);
-    session.switchTo(first);
-    assert.deepEqual(visibleSessionState(session), end);
-
-    const scripts = () => session.branches.map(({ script }) => script);
-    for (let round = 0; round < 2; round += 1) {
-      session.goTo({ itemCount: 3, momentIndex: 0 });
-      session.execute(`submit B time ${round}`);
-      ownScripts.push(session.script);
-      session.switchTo({ script: story, place: { itemCount: 3, momentIndex: END } });
-      assert.deepEqual([session.script, session.place.itemCount], [story, 3]);
-      assert.deepEqual(scripts(), ownScripts);
-    }
-    assert.deepEqual(visibleSessionState(playAll(session)), end);
-  });
-
-  test("inherits the user's branches from an earlier session, but not built-in stories", () => {
-    const given = parseScript(readStoryFile('02-duel.txt'));
-    const first = new StorySession(given, true);
-    first.goTo({ itemCount: 8, momentIndex: END });
-    assert.deepEqual(first.userRuns, []);
-    first.execute('submit C mine');
-    const ownRun = first.script;
-    const [story] = first.branches;
-    assert.ok(story !== undefined);
-    first.switchTo(story);
-
-    const second = new StorySession(parseScript('cluster A B\n\nstart A B\n'), true);
-    second.inheritUserRuns(first);
-    const third = quietCluster();
-    third.inheritUserRuns(second);
-    const scripts = ({ branches }: StorySession) => branches.map(({ script }) => script);
-    assert.deepEqual([scripts(second), scripts(third)], [[ownRun], [ownRun]]);
-
-    const fourth = new StorySession(given, true);
-    fourth.inheritUserRuns(third);
-    assert.deepEqual(scripts(fourth), [ownRun, third.script]);
-    const [branch] = fourth.branches;
-    assert.ok(branch !== undefined);
-    fourth.switchTo(branch);
-    assert.equal(fourth.stage?.servers.length, 3);
-    assert.deepEqual(fourth.script, ownRun);
-    // An equal branch is not listed twice.
-    const fifth = new StorySession(ownRun);
-    fifth.inheritUserRuns(fourth);
-    assert.deepEqual(scripts(fifth), [third.script]);
-  });
-
-  test('is left unchanged if the branch to switch to cannot be executed', () => {
-    const session = quietCluster();
-    const before = visibleSessionState(session);
-    const script = parseScript('cluster A B\n\ndance\n');
-    assert.throws(
-      () => session.switchTo({ script, place: { itemCount: 2, momentIndex: 0 } }),
-      /"dance"/,
-    );
-    assert.deepEqual(visibleSessionState(session), before);
-    assert.deepEqual(session.branches, []);
+    session.switchTo(end.script.slice(0, 8), end.place);
+    assert.deepEqual([session.known.length, session.allEvents], [8, session.events]);
   });
 
   test('can seek to every intermediate state of a command, and continue from it', () => {
@@ -279,41 +201,6 @@ suite('StorySession', () => {
       return printed.length;
     });
     assert.ok(new Set(counts).size > 6 && counts.at(-1) === allLines.length, counts.join());
-  });
-
-  test('can undo back into the middle of a command, and redo from there', () => {
-    for (const between of [[], ['wait 5', 'submit B later']]) {
-      const session = doAll(quietCluster(), 'submit A hello', 'deliver all');
-      session.goTo({ itemCount: session.place.itemCount, momentIndex: 2 });
-      const before = visibleSessionState(session);
-      const knownSteps = session.known.length;
-      doAll(session, 'drop all', ...between);
-      const after = visibleSessionState(session);
-      for (let round = 0; round < 2; round += 1) {
-        for (const _ of ['', ...between]) assert.ok(session.undo());
-        assert.deepEqual(
-          [visibleSessionState(session), session.known.length],
-          [before, knownSteps],
-        );
-        for (const _ of ['', ...between]) session.redo();
-        assert.deepEqual(visibleSessionState(session), after);
-      }
-    }
-  });
-
-  test('redoes the command that was just undone, not one from an older branch', () => {
-    const session = quietCluster();
-    const { place } = session;
-    session.execute('submit A hello');
-    session.goTo(place);
-    session.execute('submit B other');
-    session.undo();
-    session.goTo({ ...place, itemCount: place.itemCount - 1 });
-    doAll(session, 'deliver all', 'submit A hello');
-    const after = visibleSessionState(session);
-    session.undo();
-    session.redo();
-    assert.deepEqual(visibleSessionState(session), after);
   });
 
   test('has no story before the first command', () => {
@@ -374,8 +261,6 @@ suite('StorySession', () => {
     const { events } = session.moment;
     session.execute('in flight');
     assert.equal(session.moment.events, events);
-    session.undo();
-    assert.deepEqual(session.place, { itemCount, momentIndex });
   });
 
   test('replays earlier commands one at a time after a rewind, ahead of the next command', () => {
@@ -385,9 +270,6 @@ suite('StorySession', () => {
     assert.deepEqual([...session.replayInAdvance()], [1, 2, 3, 4, 5, 6, 7, 8]);
     assert.deepEqual([...session.replayInAdvance()], []);
     session.execute('submit C mine');
-    const branch = session.undoTarget;
-    assert.equal(branch?.place.itemCount, 8);
-    assert.deepEqual([...session.replayInAdvance(branch)], []); // that branch needs no replay
     const copy = playAll(StorySession.fromStory(session.toStory()));
     assert.deepEqual(copy.events, session.events);
   });

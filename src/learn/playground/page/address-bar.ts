@@ -16,15 +16,23 @@ export function isOwnUrl(): boolean {
   return history.state === OWN_ENTRY;
 }
 
-export class PlaceHistory {
+export class AddressBar {
   /** The place that the URL holds, or is about to hold. Null while a URL is being opened. */
   #place: Place | null = null;
   #needsNewEntry = false;
+  /** The fragment that was written last, which the browser may not have accepted yet. */
+  #writtenHash: Promise<string> | null = null;
+
+  /** Returns the page's URL, as it is once the browser has accepted the latest place. */
+  async readUrl(): Promise<string> {
+    return new URL((await this.#writtenHash) ?? location.hash, location.href).href;
+  }
 
   /** Stops recording, because the user has opened another URL. */
   suspend(): void {
     this.#place = null;
     this.#needsNewEntry = false;
+    this.#writtenHash = null;
   }
 
   /** Resumes recording, at the place that the URL has opened. */
@@ -43,8 +51,10 @@ export class PlaceHistory {
   }
 
   async #write(place: Place): Promise<void> {
+    if (place !== this.#place) return;
     const { content } = place;
-    const hash = `#${typeof content === 'string' ? content : await encodeContent(content)}`;
+    this.#writtenHash = encodeContent(content).then((fragment) => `#${fragment}`);
+    const hash = typeof content === 'string' ? `#${content}` : await this.#writtenHash;
     if (place !== this.#place) return;
     if (isEmbedded()) parent.postMessage(hash, '*'); // the chapter copies it into its own URL
     try {

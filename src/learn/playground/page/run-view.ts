@@ -1,7 +1,7 @@
 /// <reference lib="dom" />
 /**
- * Renders the history of a simulated run in the expert view: the space-time diagram and the
- * servers' terminal lines.
+ * Renders the history of a simulated run as the expert view's space-time diagram, and as
+ * the servers' terminal lines.
  *
  * Each turn has one row in the diagram, and elements with the same `data-turn` are highlighted
  * together. The row and the lines of the current turn have the CSS class `now`.
@@ -13,11 +13,13 @@ import { type Layout, layOut } from '../../../trace/diagram/layout.ts';
 import { drawLegend } from '../../../trace/diagram/legend-and-overview.ts';
 import { drawLaneHeaders, drawPatterns, drawRows } from '../../../trace/diagram/svg.ts';
 import { formatLabel } from '../../../trace/diagram/text.ts';
+import { contradictedEvents } from '../contradiction.ts';
 import { turnKey } from '../labels.ts';
 import { colouredServers, PALETTE } from '../stage/hues.ts';
 import { button, checkbox } from '../ui/controls.ts';
-import { h, svgElement, svgFromMarkup } from '../ui/dom.ts';
-import type { ExpertState } from './expert-state.ts';
+import { h, replaceContentIfChanged, svgElement, svgFromMarkup } from '../ui/dom.ts';
+import { sizeOf } from '../ui/lengths.ts';
+import type { Controller } from './controller.ts';
 
 /** Only the end of a long run is shown. These are the limits for lines, rows and events. */
 const MAX_LINES = 300;
@@ -31,12 +33,70 @@ const MAX_CAPTION_COLUMNS = 40;
 /** The CSS class of highlighted elements. */
 const HIGHLIGHT_CLASS = 'lit';
 
-function serverNames({ stage }: ExpertState): readonly string[] {
-  return stage?.uids ?? [];
+/** The diagram is this much narrower than its container, to avoid a horizontal scroll bar. */
+const DIAGRAM_SLACK_PX = 2;
+
+function serverNames({ playground }: Controller): readonly string[] {
+  return playground.session.stage?.uids ?? [];
+}
+
+/** Returns the turn of the harm or the latest violation, and the earlier turn that it contradicts. */
+function findViolatingTurns({ playground: { session } }: Controller): string[] {
+  const violation = session.harm ?? session.violations.at(-1);
+  return violation ? contradictedEvents(violation, session.events).map(turnKey) : [];
+}
+
+/** Jumps to the end of a turn. `turn` is what `turnKey` returns for the turn's events. */
+export function goToTurn(app: Controller, turn: string): void {
+  const { session, lesson } = app.playground;
+  const last = session.allEvents.findLastIndex((event) => turnKey(event) === turn);
+  const position = last < 0 || lesson !== null ? null : session.positionOfEvent(last);
+  if (position !== null) app.act((playground) => playground.seek(() => session.goTo(position)));
+}
+
+/** Renders the diagram and its filters into `container`. */
+export function renderDiagram(app: Controller, container: HTMLElement): void {
+  const props = { role: 'group', 'aria-label': 'space-time diagram', translate: 'no' };
+  replaceContentIfChanged(container, [], () => [
+    h('details', h('summary', 'What the diagram shows'), h('div.filters')),
+    h('div', { id: 'diagram', ...props }),
+  ]);
+  const [filters, diagram] = container.querySelectorAll<HTMLElement>('.filters, #diagram');
+  if (filters === undefined || diagram === undefined) return;
+  const { diagramFilter, showsMoreRows, playground } = app;
+  replaceContentIfChanged(filters, [diagramFilter, serverNames(app).join()], () =>
+    optionsView(app),
+  );
+  const widthPx = Math.floor(sizeOf(diagram).width) - DIAGRAM_SLACK_PX;
+  replaceContentIfChanged(
+    diagram,
+    [playground.session.moment, widthPx, diagramFilter, showsMoreRows],
+    () => diagramView(app, widthPx),
+    () => scrollToRow(diagram, diagram.querySelector('.row.now')),
+  );
+}
+
+/** Renders the terminal lines, with one tab per server, into `container`. */
+export function renderTerminal(app: Controller, container: HTMLElement): void {
+  const onkeydown = (event: KeyboardEvent) => handleListKey(app, event.target as Element, event);
+  const props = { role: 'listbox', 'aria-label': 'terminal lines', tabindex: 0, onkeydown };
+  replaceContentIfChanged(container, [], () => [
+    h('div.buttons'),
+    h('div', { id: 'log', ...props }),
+  ]);
+  const [tabs, log] = container.children;
+  if (tabs === undefined || log === undefined) return;
+  replaceContentIfChanged(tabs, [app.terminalServer, serverNames(app).join()], () => tabsView(app));
+  replaceContentIfChanged(
+    log,
+    [app.playground.session.moment, app.terminalServer],
+    () => linesView(app),
+    () => log.scrollTo(0, log.scrollHeight),
+  );
 }
 
 /** Renders the checkboxes that filter the diagram. */
-export function optionsView(app: ExpertState): Node[] {
+function optionsView(app: Controller): Node[] {
   const { kinds, servers } = app.diagramFilter;
   const toggled = <T>(set: ReadonlySet<T>, item: T): ReadonlySet<T> => {
     const others = [...set].filter((other) => other !== item);
@@ -59,11 +119,11 @@ export function optionsView(app: ExpertState): Node[] {
 }
 
 /** Renders the diagram for an available width of `availableWidthPx`. */
-export function diagramView(app: ExpertState, availableWidthPx: number): Node[] {
-  const { stage, violations, wasMasterAfterEvent } = app.session;
-  const eventCount = app.session.events.length;
+function diagramView(app: Controller, availableWidthPx: number): Node[] {
+  const { stage, violations, wasMasterAfterEvent } = app.playground.session;
+  const eventCount = app.playground.session.events.length;
   if (stage === null || eventCount === 0) return [];
-  const events = app.session.events.slice(-MAX_EVENTS);
+  const events = app.playground.session.events.slice(-MAX_EVENTS);
   const visibleViolations = violations.filter(
     ({ event }) => event !== null && events.includes(event),
   );
@@ -78,7 +138,7 @@ export function diagramView(app: ExpertState, availableWidthPx: number): Node[] 
   const unfiltered = buildDiagram(events, options);
   const diagram = filterDiagram(unfiltered, app.diagramFilter);
   const rowCount = diagram.rows.length;
-  const maxRows = app.showsMoreDiagramRows ? MAX_ROWS : DEFAULT_MAX_ROWS;
+  const maxRows = app.showsMoreRows ? MAX_ROWS : DEFAULT_MAX_ROWS;
   const layout = layOut(
     diagram,
     { from: Math.max(1, rowCount - maxRows + 1), to: rowCount },
@@ -92,9 +152,9 @@ export function diagramView(app: ExpertState, availableWidthPx: number): Node[] 
   svg.append(rowTargetsView(app, layout, width));
   const isTruncated = events.length < eventCount || layout.rows.length < rowCount;
   const patterns = drawPatterns(diagram, PALETTE);
-  const moreButton = app.showsMoreDiagramRows
+  const moreButton = app.showsMoreRows
     ? null
-    : button('Show more rows', 'draw-more', () => app.update({ showsMoreDiagramRows: true }));
+    : button('Show more rows', 'draw-more', () => app.update({ showsMoreRows: true }));
   return [
     ...(isTruncated ? [h('p.quiet', 'Only the end of this long run is drawn. ', moreButton)] : []),
     svgFromMarkup('heads', width, Math.ceil(laneHeaders.height), `${patterns}${laneHeaders.svg}`),
@@ -104,9 +164,9 @@ export function diagramView(app: ExpertState, availableWidthPx: number): Node[] 
 }
 
 /** Renders transparent rectangles over the diagram's rows, as targets for hovering and clicking. */
-function rowTargetsView(app: ExpertState, { rows }: Layout, width: number): SVGElement {
-  const latest = app.session.events.at(-1);
-  const violatingTurns = app.violationEvents.map(turnKey);
+function rowTargetsView(app: Controller, { rows }: Layout, width: number): SVGElement {
+  const latest = app.playground.session.events.at(-1);
+  const violatingTurns = findViolatingTurns(app);
   const rowTurns = rows.map(({ row }) => (row.turn === null ? '' : `${row.uid} ${row.turn}`));
   // The latest turn has no row if it has nothing to show, or was merged into a similar row.
   const latestHasRow = latest !== undefined && rowTurns.includes(turnKey(latest));
@@ -131,7 +191,7 @@ function rowTargetsView(app: ExpertState, { rows }: Layout, width: number): SVGE
         width,
         height: bottom - top,
         'data-turn': turn,
-        onclick: () => app.goToTurn(turn),
+        onclick: () => goToTurn(app, turn),
       },
       tooltip,
     );
@@ -147,14 +207,9 @@ function rowTargetsView(app: ExpertState, { rows }: Layout, width: number): SVGE
   return list;
 }
 
-/** Scrolls the current row into view. */
-export function scrollToCurrentRow(diagram: HTMLElement): void {
-  const currentRow = diagram.querySelector('.row.now');
-  if (currentRow !== null) scrollToRow(diagram, currentRow);
-}
-
 /** Scrolls a row into view. Unlike `scrollIntoView`, this moves only the diagram. */
-function scrollToRow(diagram: Element, element: Element): void {
+function scrollToRow(diagram: Element, element: Element | null): void {
+  if (element === null) return;
   const row = element.getBoundingClientRect();
   const { top, bottom } = diagram.getBoundingClientRect();
   const headerHeight = diagram.querySelector('#heads')?.clientHeight ?? 0;
@@ -166,23 +221,23 @@ function scrollToRow(diagram: Element, element: Element): void {
 }
 
 /** Renders the tabs that filter the terminal lines by server. */
-export function tabsView(app: ExpertState): Node[] {
+function tabsView(app: Controller): Node[] {
   const tab = (label: string, uid: string | null) =>
-    button(label, `lines ${label}`, () => app.update({ terminalServerFilter: uid }), {
-      'aria-pressed': app.terminalServerFilter === uid ? 'true' : 'false',
+    button(label, `lines ${label}`, () => app.update({ terminalServer: uid }), {
+      'aria-pressed': app.terminalServer === uid ? 'true' : 'false',
     });
-  return [tab('all servers', null), ...serverNames(app).map((uid) => tab(uid, uid))];
+  return [tab('all', null), ...serverNames(app).map((uid) => tab(uid, uid))];
 }
 
 /** Renders the terminal lines, as the servers print them. */
-export function linesView(app: ExpertState): Node[] {
-  const last = app.session.events.at(-1);
-  const violatingTurns = app.violationEvents.map(turnKey);
+function linesView(app: Controller): Node[] {
+  const last = app.playground.session.events.at(-1);
+  const violatingTurns = findViolatingTurns(app);
   const isShown = (server: string | undefined) =>
-    app.terminalServerFilter === null ||
-    server === undefined ||
-    server === app.terminalServerFilter;
-  const lines = app.session.lines.filter(({ stamp }) => isShown(stamp?.server)).slice(-MAX_LINES);
+    app.terminalServer === null || server === undefined || server === app.terminalServer;
+  const lines = app.playground.session.lines
+    .filter(({ stamp }) => isShown(stamp?.server))
+    .slice(-MAX_LINES);
   return lines.map(({ text, stamp }, index) => {
     const turn = stamp === null ? '' : turnKey(stamp);
     const isCurrent = last !== undefined && turn === turnKey(last);
@@ -199,7 +254,7 @@ export function linesView(app: ExpertState): Node[] {
         role: 'option',
         'aria-selected': isCurrent ? 'true' : 'false',
         'data-turn': turn,
-        onclick: () => app.goToTurn(turn),
+        onclick: () => goToTurn(app, turn),
       },
       text,
     );
@@ -207,7 +262,7 @@ export function linesView(app: ExpertState): Node[] {
 }
 
 /** Handles keys in a list: the arrow keys select a line or row, and Enter jumps to its turn. */
-export function handleListKey(app: ExpertState, list: Element, event: KeyboardEvent): void {
+function handleListKey(app: Controller, list: Element, event: KeyboardEvent): void {
   const step = { ArrowUp: -1, ArrowDown: 1 }[event.key] ?? 0;
   if (step === 0 && event.key !== 'Enter') return;
   event.preventDefault();
@@ -215,7 +270,7 @@ export function handleListKey(app: ExpertState, list: Element, event: KeyboardEv
   const active = items.findIndex(({ id }) => id === list.getAttribute('aria-activedescendant'));
   if (step === 0) {
     const turn = items[active]?.getAttribute('data-turn');
-    if (turn != null) app.goToTurn(turn);
+    if (turn != null) goToTurn(app, turn);
     return;
   }
   const from = active < 0 ? items.length - (step > 0 ? 1 : 0) : active;
@@ -225,19 +280,19 @@ export function handleListKey(app: ExpertState, list: Element, event: KeyboardEv
   const diagram = item.closest('#diagram');
   if (diagram === null) item.scrollIntoView({ block: 'nearest' });
   else scrollToRow(diagram, item);
-  highlightTurn(document, item);
+  highlightTurn(item);
 }
 
 /** Highlights all lines, rows, messages and servers that belong to the same turn as `target`. */
-export function highlightTurn(root: ParentNode, target: EventTarget | null): void {
-  for (const element of root.querySelectorAll(`.${HIGHLIGHT_CLASS}`))
+export function highlightTurn(target: EventTarget | null): void {
+  for (const element of document.querySelectorAll(`.${HIGHLIGHT_CLASS}`))
     element.classList.remove(HIGHLIGHT_CLASS);
   const turn =
     target instanceof Element ? target.closest('[data-turn]')?.getAttribute('data-turn') : null;
   if (turn == null || turn === '') return;
-  for (const element of root.querySelectorAll(`[data-turn="${CSS.escape(turn)}"]`)) {
+  for (const element of document.querySelectorAll(`[data-turn="${CSS.escape(turn)}"]`)) {
     element.classList.add(HIGHLIGHT_CLASS);
   }
-  const server = root.querySelector(`[data-server="${CSS.escape(turn.split(' ')[0] ?? '')}"]`);
+  const server = document.querySelector(`[data-server="${CSS.escape(turn.split(' ')[0] ?? '')}"]`);
   server?.classList.add(HIGHLIGHT_CLASS);
 }

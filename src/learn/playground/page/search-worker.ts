@@ -12,19 +12,21 @@ import { INVARIANT } from '../../../trace/checker/invariants/numbers.ts';
 import { type FoundViolation, trySeed } from '../find-violation.ts';
 import { startWorker } from './worker.ts';
 
+/** The worker is trying a seed, or is `shrinking` its run, which violates an invariant. */
+export interface SeedReport {
+  readonly kind: 'seed' | 'shrinking';
+  readonly seed: number;
+  /** How far the shrinking has come. */
+  readonly step?: string;
+}
+
 /** A progress report from the worker. */
 export type SearchProgress =
-  /** The worker is trying this seed. */
-  | { readonly kind: 'seed'; readonly seed: number }
-  /** This seed violates an invariant, and the worker is shrinking its run. `step` says how. */
-  | { readonly kind: typeof MINIMISING; readonly seed: number; readonly step?: string }
+  | SeedReport
   /** The search is over. If `found` is null, none that it tried, up to `seeds`, has failed. */
   | { readonly kind: 'found'; readonly found: FoundViolation | null; readonly seeds: number }
   /** An error has ended the search. */
   | { readonly kind: 'failed'; readonly why: string };
-
-/** The `kind` of the report that the worker sends while it shrinks a failing run. */
-export const MINIMISING = 'fell';
 
 const MAX_SEEDS = 5_000;
 /**
@@ -65,9 +67,9 @@ export function runViolationSearch(name: string): void {
     const show = (step: string) => {
       if (performance.now() - reportedAtMs < REPORT_INTERVAL_MS) return;
       reportedAtMs = performance.now();
-      report({ kind: MINIMISING, seed, step });
+      report({ kind: 'shrinking', seed, step });
     };
-    const violation = trySeed(bug, seed, () => report({ kind: MINIMISING, seed }), show);
+    const violation = trySeed(bug, seed, () => report({ kind: 'shrinking', seed }), show);
     if (violation === null) continue;
     if (violation.story !== null) return report({ kind: 'found', found: violation, seeds: seed });
     withoutStory ??= violation;

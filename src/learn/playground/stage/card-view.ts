@@ -5,18 +5,14 @@
  */
 
 import { buttonOrDiv, h, type Props, svgElement } from '../ui/dom.ts';
-import { positionStyle } from '../ui/lengths.ts';
+import { rem } from '../ui/lengths.ts';
 import { valueView } from './coloured.ts';
 import { hueVariables } from './hues.ts';
 import type { Instance, Scene, SceneServer, Votes } from './scene.ts';
-import type { SceneLayout } from './scene-layout.ts';
+import type { Plan } from './scene-layout.ts';
 
-type SizeClass = SceneLayout['sizeClass'];
-
-/** The number of instances that fit on a card of each size class. */
-const MAX_INSTANCES_BY_SIZE = { wide: 2, large: 2, medium: 2, small: 2, narrow: 1 };
-/** A shorter card would show only the upper half of its notes. */
-const MIN_HEIGHT_FOR_NOTES_PX = 64;
+/** The number of instances that a card shows. */
+const MAX_INSTANCES = 2;
 
 /**
  * Renders a card. The scene may outline two groups of voters, such as the quorums of two rounds.
@@ -26,13 +22,11 @@ const MIN_HEIGHT_FOR_NOTES_PX = 64;
 export function cardView(
   scene: Scene,
   server: SceneServer,
-  { cards, sizeClass }: SceneLayout,
+  { cardWidth, sizeClass }: Plan,
   isInBothQuorums: boolean,
   handlers: Props | undefined,
-): HTMLElement | null {
+): HTMLElement {
   const { uid, condition, role, membership, headline, chain, votes, notes, leaseLeft } = server;
-  const box = cards.get(uid);
-  if (box === undefined) return null;
   const groupProps: Props =
     handlers === undefined ? { role: 'group', 'aria-label': `server ${uid}` } : {};
   return buttonOrDiv(
@@ -40,8 +34,9 @@ export function cardView(
     {
       class: `server ${condition} ${role} ${membership}${isInBothQuorums ? ' shared' : ''}`,
       'data-server': uid,
+      'data-key': `server ${uid}`,
       ...groupProps,
-      style: `${positionStyle(box)};${hueVariables(scene.servers, uid)}`,
+      style: `width:${rem(cardWidth)};${hueVariables(scene.servers, uid)}`,
     },
     h(
       'span.headline',
@@ -56,16 +51,17 @@ export function cardView(
           ...visibleInstances(chain, sizeClass).map((instance) => instanceView(scene, instance)),
         ),
     votes === null ? null : votesView(scene, votes),
-    notes.length === 0 || box.height < MIN_HEIGHT_FOR_NOTES_PX
-      ? null
-      : h('span.notes', notes.join(', ')),
+    notes.length === 0 ? null : h('span.notes', notes.join(', ')),
   );
 }
 
 /** Returns the latest instances that fit on a card of this size class. */
-function visibleInstances(chain: readonly Instance[], sizeClass: SizeClass): readonly Instance[] {
-  const latest = chain.slice(-MAX_INSTANCES_BY_SIZE[sizeClass]);
-  // A small card would have to truncate two instances, so omit an instance that has no value.
+function visibleInstances(
+  chain: readonly Instance[],
+  sizeClass: Plan['sizeClass'],
+): readonly Instance[] {
+  const latest = chain.slice(-MAX_INSTANCES);
+  // A small card has little room, so omit an instance that has no value.
   const withValue = latest.filter(({ value }) => value !== '');
   return sizeClass === 'small' && withValue.length > 0 ? withValue : latest;
 }

@@ -14,24 +14,24 @@ import { rem } from '../ui/lengths.ts';
 import { fitSlots, isCollision } from './chosen-strip.ts';
 import { valueView } from './coloured.ts';
 import type { ChosenSlot, Scene } from './scene.ts';
+import { isSmall } from './scene-layout.ts';
 
-const MIN_FONT_PX = 12;
-const FONT_PX_PER_HEIGHT_PX = 0.29;
+const FONT_PX = { small: 12, large: 16 };
 /** The outline of an explosion, in a box of 24 × 24. */
 const EXPLOSION_PATH =
   'M12 0l2.4 6L20 2l-1.5 6.3L24 9l-4.5 3.6L23 18l-6-.7L16.5 24 12 19l-4.5 5' +
   'L7 17.3 1 18l3.5-5.4L0 9l5.5-.7L4 2l5.6 4z';
 
-export function chosenStripView(scene: Scene, { width, height }: Size): HTMLElement {
-  const fontPx = Math.max(MIN_FONT_PX, FONT_PX_PER_HEIGHT_PX * height);
-  const slots = fitSlots(scene.chosen, width / fontPx);
+export function chosenStripView(scene: Scene, stage: Size): HTMLElement {
+  const fontPx = FONT_PX[isSmall(stage) ? 'small' : 'large'];
+  const slots = fitSlots(scene.chosen, stage.width / fontPx);
   const hasHiddenSlots = slots[0] !== scene.chosen[0];
   const isViolated = slots.some((slot) => isCollision(slot) || slot.repeatOf !== undefined);
   return h(
     'div',
     {
       class: isViolated ? 'chosen-strip violated' : 'chosen-strip',
-      style: `height:${rem(height)};font-size:${rem(fontPx)}`,
+      style: `font-size:${rem(fontPx)}`,
     },
     h('span', hasHiddenSlots ? 'Chosen …' : 'Chosen'),
     h('ol', { 'aria-label': 'chosen values' }, ...slots.map((slot) => slotView(scene, slot))),

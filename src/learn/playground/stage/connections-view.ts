@@ -1,15 +1,15 @@
 /// <reference lib="dom" />
 /**
- * Renders the SVG layer of a scene, which lies behind the cards. It holds the network connections
- * and the messages on them. It also draws a shape around each `VoteGroup`. The next message to
- * arrive gets an arrow, and each other message a small triangle (a marker).
+ * Renders the SVG layer of a scene, which lies behind the cards. It holds the network connections,
+ * a shape around each `VoteGroup`, and the arrow of the next message to arrive.
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import { type Props, svgElement } from '../ui/dom.ts';
-import type { Box, Point, Size } from '../ui/geometry.ts';
+import type { Box, Point } from '../ui/geometry.ts';
+import { rem } from '../ui/lengths.ts';
 import { hueOf } from './hues.ts';
-import { formatSceneMessage, type Scene, type SceneMessage, type VoteGroup } from './scene.ts';
-import type { MessageMarker, SceneLayout } from './scene-layout.ts';
+import type { Scene, SceneMessage, VoteGroup } from './scene.ts';
+import type { SceneLayout } from './scene-layout.ts';
 
 /** A connection is `whole` if it works, `half` if one direction is cut, and `cut` if both are. */
 export type ConnectionState = 'cut' | 'half' | 'whole';
@@ -18,7 +18,7 @@ export type ConnectionState = 'cut' | 'half' | 'whole';
 export type ConnectionHandlers = (a: Uid, b: Uid, state: ConnectionState) => Props;
 
 /** How far the shape around a group of voters extends beyond their cards. */
-const GROUP_PADDING_PX = 13;
+const GROUP_PADDING_PX = 9;
 /** The width of the band that joins the cards of a group. */
 const GROUP_BAND_PX = 84;
 /** The distance from the middle of a label's text down to its baseline. */
@@ -28,7 +28,7 @@ const BASELINE_OFFSET_PX = 4;
 export function connectionsView(
   scene: Scene,
   layout: SceneLayout,
-  { width, height }: Size,
+  hasArrow: boolean,
   handlers: ConnectionHandlers | undefined,
 ) {
   const { servers, cuts } = scene;
@@ -45,7 +45,11 @@ export function connectionsView(
     const labelPosition = layout.cuts.get([a, b].toSorted().join(''));
     const connection = svgElement(
       'g',
-      { class: `connection ${state}`, ...handlers?.(a, b, state) },
+      {
+        class: `connection ${state}`,
+        'data-key': `connection ${a}${b}`,
+        ...handlers?.(a, b, state),
+      },
       svgElement('line', { ...line, class: 'hit-area' }),
       svgElement('line', { ...line, class: 'visible-line' }),
       labelPosition === undefined
@@ -59,17 +63,10 @@ export function connectionsView(
     return handlers === undefined ? connection : asButton(connection);
   });
   const shapes = scene.groups.map((group) => groupShapeView(scene, group, layout));
-  const markerViews = layout.markers.map((marker) => markerView(scene, marker));
-  const arrow = layout.nextMessage === null ? [] : arrowView(scene, layout.nextMessage, layout);
-  const viewBox = `0 0 ${width} ${height}`;
-  return svgElement(
-    'svg.connections',
-    { viewBox },
-    ...shapes,
-    ...connections,
-    ...arrow,
-    ...markerViews,
-  );
+  const arrow = hasArrow ? arrowView(scene, layout) : [];
+  const viewBox = `0 0 ${layout.width} ${layout.height}`;
+  const props = { viewBox, style: `height:${rem(layout.height)}` };
+  return svgElement('svg.connections', props, ...shapes, ...connections, ...arrow);
 }
 
 function connectionState(isForwardCut: boolean, isBackwardCut: boolean): ConnectionState {
@@ -110,7 +107,7 @@ function groupShapeView(
         y: y - height / 2 - GROUP_PADDING_PX,
         width: width + 2 * GROUP_PADDING_PX,
         height: height + 2 * GROUP_PADDING_PX,
-        rx: 30,
+        rx: 20,
       }),
     ),
   );
@@ -122,15 +119,12 @@ export function proposerHueStyle({ servers }: Scene, { owner }: SceneMessage): s
 }
 
 /** Renders an arrow from the sender to the receiver's card. It passes behind the message's box. */
-function arrowView(
-  scene: Scene,
-  messageBox: Box & { readonly message: SceneMessage },
-  { cards }: SceneLayout,
-) {
-  const { message } = messageBox;
-  const from = cards.get(message.from ?? '');
-  const to = cards.get(message.to);
-  if (from === undefined || to === undefined) return [];
+function arrowView(scene: Scene, { cards, nextMessage }: SceneLayout): SVGElement[] {
+  const message = scene.messages.find(({ name }) => name === scene.next);
+  const from = cards.get(message?.from ?? '');
+  const to = cards.get(message?.to ?? '');
+  if (message === undefined || from === undefined || to === undefined) return [];
+  const messageBox = nextMessage ?? from;
   const { x, y } = edgePoint(to, messageBox);
   const degrees = (Math.atan2(to.y - messageBox.y, to.x - messageBox.x) * 180) / Math.PI;
   const style = proposerHueStyle(scene, message);
@@ -157,18 +151,4 @@ function edgePoint(box: Box, from: Point): Point {
     1,
   );
   return { x: box.x + dx * fraction, y: box.y + dy * fraction };
-}
-
-function markerView(scene: Scene, { x, y, degrees, message }: MessageMarker): SVGElement {
-  const transform = `translate(${x} ${y}) rotate(${degrees})`;
-  const props = {
-    class: `message-marker ${message.type}`,
-    style: proposerHueStyle(scene, message),
-    transform,
-  };
-  return svgElement(
-    'path',
-    { ...props, d: 'M-5-5L6 0L-5 5Z' },
-    svgElement('title', formatSceneMessage(message)),
-  );
 }

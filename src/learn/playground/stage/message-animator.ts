@@ -4,10 +4,15 @@
  */
 
 const APPEARANCE_MS = 180;
+/** The target duration of a series of deliveries, and the limits for each one. */
+const SERIES_MS = 2_400;
+const MAX_DELIVERY_MS = 240;
+const MIN_DELIVERY_MS = 70;
 
 export class MessageAnimator {
   readonly #picture: HTMLElement;
   #animation: Animation | null = null;
+  #isSeries = false;
   /** The text of the message that was shown last. Only a different message is animated. */
   #lastText = '';
 
@@ -15,26 +20,52 @@ export class MessageAnimator {
     this.#picture = picture;
   }
 
+  get isBusy(): boolean {
+    return this.#animation !== null;
+  }
+
+  /** Whether several messages are being animated, one after another. */
+  get isInSeries(): boolean {
+    return this.isBusy && this.#isSeries;
+  }
+
   /**
-   * Animates the next message into its receiver, and then calls `onArrival`. Skips the animation if
-   * the user prefers reduced motion.
+   * Calls each of `frames`, which draws a picture, and animates its next message into the receiver.
+   * Then calls `onEnd`, unless `cancel` was called.
    */
-  animateDelivery(durationMs: number, onArrival: () => void): void {
+  animateDeliveries(frames: readonly (() => void)[], onEnd: () => void): void {
+    const durationMs = Math.max(
+      MIN_DELIVERY_MS,
+      Math.min(MAX_DELIVERY_MS, SERIES_MS / frames.length),
+    );
+    this.#isSeries = frames.length > 1;
+    const animateFrom = (index: number) => {
+      this.cancel();
+      const draw = frames[index];
+      if (draw === undefined) return onEnd();
+      draw();
+      this.#animateDelivery(durationMs, () => animateFrom(index + 1));
+    };
+    animateFrom(0);
+  }
+
+  cancel(): void {
+    if (this.#animation !== null) this.#animation.onfinish = null;
+    this.#animation = null;
+  }
+
+  #animateDelivery(durationMs: number, onArrival: () => void): void {
     const message = this.#nextMessage;
     const to = this.#serverRect(message?.dataset['to']);
     if (message === null || to === null || prefersReducedMotion()) return onArrival();
+    for (const appearance of message.getAnimations()) appearance.cancel();
     const from = message.getBoundingClientRect();
     const x = to.x + to.width / 2 - from.x;
     const y = to.y + to.height / 2 - from.y;
     const end = `translate(${x - from.width / 2}px, ${y - from.height / 2}px) scale(0.5)`;
     const keyframes = [{ transform: 'none' }, { transform: end, opacity: 0.4 }];
     this.#animation = message.animate(keyframes, { duration: durationMs, easing: 'ease-in' });
-    this.#animation.addEventListener('finish', onArrival);
-  }
-
-  /** Finishes the running animation immediately. */
-  finishAnimation(): void {
-    this.#animation?.finish();
+    this.#animation.onfinish = onArrival;
   }
 
   /** Animates the next message out of its sender, unless the previous call saw the same text. */

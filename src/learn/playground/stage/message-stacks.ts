@@ -7,17 +7,11 @@
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import { measureText } from '../../../trace/diagram/text-width.ts';
-import {
-  type Box,
-  type ConnectionLabel,
-  type Point,
-  placeBeside,
-  type Size,
-} from '../ui/geometry.ts';
-import { formatSceneMessage, type Scene, type SceneMessage } from './scene.ts';
+import { type Box, type ConnectionLabel, placeBeside, type Size } from '../ui/geometry.ts';
+import { formatSceneMessage, type SceneMessage } from './scene.ts';
 
 /** The height of a message and the gap below it. */
-export const STACK_ROW_PX = 28;
+const STACK_ROW_PX = 28;
 /** The padding around the text of a message. */
 const PADDING_PX = 28;
 /** The width of a stack's counter, which shows how many of its messages are hidden. */
@@ -27,9 +21,6 @@ const MAX_WIDTH_PX = 230;
 const PICTURE_MARGINS_PX = 16;
 /** The size of the overflow counter, which counts the messages in all stacks that do not fit. */
 const OVERFLOW_COUNTER_SIZE = { width: 104, height: 26 };
-const CUT_LABEL_SIZE = { width: 62, height: 18 };
-/** The label of a cut connection is omitted unless it fits this close to the midpoint. */
-const MAX_CUT_LABEL_DISTANCE_PX = 60;
 const MESSAGE_FONT = { sizePx: 12, isBold: false };
 
 /** A level of detail: the maximum number of messages per stack, and whether to omit payloads. */
@@ -61,7 +52,7 @@ interface SizedStack extends Size {
 /** The messages in flight from one sender to one receiver, with their position. */
 export type MessageStack = SizedStack & Box;
 
-/** The positions of the message stacks and the labels in the picture. */
+/** The positions of the message stacks in the picture. */
 export interface StackLayout {
   /** The stacks that fit into the picture. */
   readonly stacks: readonly MessageStack[];
@@ -72,22 +63,15 @@ export interface StackLayout {
    * counter is shown.
    */
   readonly overflow: { readonly messages: readonly SceneMessage[]; readonly at: Box } | null;
-  /** The boxes of the labels on cut connections, keyed by the two uids in sorted order. */
-  readonly cuts: ReadonlyMap<string, Box>;
 }
 
-/**
- * Lays out everything between the cards. `cutConnections` lists the disconnected pairs of sender
- * and receiver. `cards` has the centre of each card.
- */
+/** Lays out the messages between the cards. */
 export function layOutMessageStacks(
   messages: readonly SceneMessage[],
-  cutConnections: Scene['cuts'],
-  cards: ReadonlyMap<Uid, Point>,
-  cardSize: Size,
+  cards: ReadonlyMap<Uid, Box>,
   picture: Size,
 ): StackLayout {
-  const obstacles = [...cards.values()].map((at) => ({ ...at, ...cardSize }));
+  const obstacles = [...cards.values()];
   const placeLabel: PlaceLabel = (label, occupied) => placeBeside(label, cards, occupied, picture);
   const routes = groupByRoute(messages);
   const freeArea = areaOf([picture]) - areaOf(obstacles);
@@ -96,8 +80,7 @@ export function layOutMessageStacks(
     if (areaOf(sized) > freeArea) continue;
     const stacks = placeStacks(sized, obstacles, placeLabel);
     if (stacks.length < routes.length) continue;
-    const cuts = placeCutLabels(cutConnections, cards, [...obstacles, ...stacks], placeLabel);
-    return { stacks, isBrief: detail.isBrief, overflow: null, cuts };
+    return { stacks, isBrief: detail.isBrief, overflow: null };
   }
   return layOutCrowded(routes, picture, obstacles, placeLabel);
 }
@@ -122,7 +105,7 @@ function layOutCrowded(
   const stacks = placeStacks(sized, occupied, placeLabel);
   const messages = routes.slice(stacks.length).flat();
   const overflow = counterBox === null ? null : { messages, at: counterBox };
-  return { stacks, isBrief: true, overflow, cuts: new Map() };
+  return { stacks, isBrief: true, overflow };
 }
 
 /** Groups messages by sender and receiver, oldest first. */
@@ -175,25 +158,4 @@ function placeStacks(
 
 function areaOf(boxes: readonly Size[]): number {
   return boxes.reduce((sum, { width, height }) => sum + width * height, 0);
-}
-
-function placeCutLabels(
-  cutConnections: Scene['cuts'],
-  cards: ReadonlyMap<Uid, Point>,
-  obstacles: readonly Box[],
-  placeLabel: PlaceLabel,
-): ReadonlyMap<string, Box> {
-  const placed = new Map<string, Box>();
-  for (const [from, to] of cutConnections) {
-    const endpoints = [from, to].toSorted();
-    const [a, b] = endpoints.map((uid) => cards.get(uid));
-    if (a === undefined || b === undefined || placed.has(endpoints.join(''))) continue;
-    const label = { from: endpoints[0] ?? '', to: endpoints[1] ?? '', ...CUT_LABEL_SIZE };
-    const box = placeLabel(label, [...obstacles, ...placed.values()]);
-    const middle = { x: (a.x + b.x) / 2, y: (a.y + b.y) / 2 };
-    const distance =
-      box === null ? Number.POSITIVE_INFINITY : Math.hypot(box.x - middle.x, box.y - middle.y);
-    if (box !== null && distance < MAX_CUT_LABEL_DISTANCE_PX) placed.set(endpoints.join(''), box);
-  }
-  return placed;
 }

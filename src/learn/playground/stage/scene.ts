@@ -1,7 +1,7 @@
 /**
  * A scene is the view model for the picture of the cluster: everything that the picture shows, as
- * plain data. `drawStage` in `page/stage-view.ts` draws it. A page that runs a simulation builds
- * its scenes with `buildScene` in `scene-of-run.ts`. A page without a simulation builds its own:
+ * plain data. `drawStage` in `stage-view.ts` draws it. A page that runs a simulation builds
+ * its scenes with `buildScene` in `../scene-of-run.ts`. A page without a simulation builds its own:
  *
  *     const chain = [{ number: 1, isChosen: false, value: 'plum', id: '2.A' }];
  *     const servers = [{ ...IDLE_SERVER, uid: 'A', headline: 'wants “plum”', chain }];
@@ -10,7 +10,19 @@
  */
 import type { Uid } from '../../../composable-paxos.ts';
 import { majorityOf } from '../../../trace/checker/specification.ts';
-import type { Membership, ServerSnapshot } from '../cluster-snapshot.ts';
+
+/**
+ * The state of a server's process: `absent` if it was never started, `paused` if a signal has
+ * stopped it, and `asleep` if its machine is suspended.
+ */
+export type Condition = 'absent' | 'down' | 'paused' | 'asleep' | 'running';
+
+/**
+ * A server's role in the cluster, as far as the server itself knows. A `passive` server follows the
+ * chain but has no vote, or none yet. An `unknown` server is not one of the initial members, and
+ * has not learned that it was added.
+ */
+export type Membership = 'voting' | 'passive' | 'removed' | 'unknown';
 
 /** An instance of the chain, as one server knows it. */
 export interface Instance {
@@ -37,8 +49,7 @@ export interface Votes {
 /** The content of the box that shows one server. */
 export interface SceneServer {
   readonly uid: Uid;
-  /** The state of the server's process, such as `running`, `paused` or `down`. */
-  readonly condition: ServerSnapshot['condition'];
+  readonly condition: Condition;
   /** What the server is doing, in a few words. */
   readonly headline: string;
   /** A server is `busy` while it proposes in a round of its own, and `calm` while it is idle. */
@@ -49,7 +60,7 @@ export interface SceneServer {
   readonly chain: readonly Instance[];
   /** Null if the server is not collecting votes. */
   readonly votes: Votes | null;
-  /** Short notes, most important first: later ones are cut off if there is little room. */
+  /** Short notes, most important first. */
   readonly notes: readonly string[];
   /** The remaining fraction of the server's own lease, from 0 to 1. */
   readonly leaseLeft: number;

@@ -4,10 +4,11 @@
  * stage. The caller makes servers, connections and messages interactive by supplying attributes and
  * listeners for their elements.
  *
- * The *strip* above the scene shows the chosen values.
+ * The *strip* above the scene shows the chosen values. No text is cut off: if the scene needs more
+ * room than the stage has, the stage grows.
  */
 import type { Uid } from '../../../composable-paxos.ts';
-import { buttonOrDiv, h, type Props, replaceContent } from '../ui/dom.ts';
+import { buttonOrDiv, h, type Props, replaceContent, svgElement } from '../ui/dom.ts';
 import type { Box } from '../ui/geometry.ts';
 import { positionStyle, rem, sizeOf } from '../ui/lengths.ts';
 import { cardView } from './card-view.ts';
@@ -26,111 +27,89 @@ import {
 } from './scene.ts';
 import {
   type Density,
+  isSmall,
   layOutScene,
-  type SceneArea,
-  type SceneLayout,
-  sceneArea,
+  type MessageMarker,
+  planScene,
 } from './scene-layout.ts';
 
-/**
- * The attributes and listeners for each kind of element. An element without them is not
- * interactive.
- */
+/** The attributes and listeners for each kind of element. One without them is not interactive. */
 export interface StageHandlers {
   readonly server?: (server: SceneServer) => Props;
+  readonly connection?: ConnectionHandlers;
+  /** For the next message of a `calm` stage. */
+  readonly nextMessage?: Props;
+  /** For each message of a `full` stage. */
   readonly message?: (message: SceneMessage) => Props;
-  /** For the network connection between two servers. */
-  readonly link?: ConnectionHandlers;
-  /**
-   * For the counter of hidden messages. `route` is a text such as "from A to B". `key` is the
-   * counter's `data-key` attribute.
-   */
-  readonly overflowCounter?: (
-    messages: readonly SceneMessage[],
-    route: string,
-    key: string,
-  ) => Props;
+  /** For a counter of the messages that do not fit. */
+  readonly counter?: (messages: readonly SceneMessage[]) => Props;
 }
 
-/** Renders a scene into `container`, sized to fill it. */
+/** The tray has room for three rows of three. */
+const TRAY_CELLS = 9;
+
+/** Renders a scene into `container`, which must be a column of flex items. */
 export function drawStage(
   container: HTMLElement,
   scene: Scene,
   density: Density = 'calm',
   handlers: StageHandlers = {},
 ): void {
+  replaceContent(container);
   const size = sizeOf(container);
-  const draw = (area: SceneArea) => {
-    replaceContent(container, ...stageView(scene, area, density, handlers));
-  };
-  const area = sceneArea(scene, size, density);
-  draw(area);
-  // Only the browser knows into how many lines the legend wraps.
-  const legend = container.querySelector<HTMLElement>('.legend');
-  const fitted = legend === null ? area : sceneArea(scene, size, density, sizeOf(legend).height);
-  if (fitted.height < area.height) draw(fitted);
-}
-
-function stageView(
-  scene: Scene,
-  area: SceneArea,
-  density: Density,
-  handlers: StageHandlers,
-): (Node | null)[] {
-  const layout = layOutScene(scene, area, density);
+  const plan = planScene(scene.servers.length, size, density);
   const inBothGroups = serversInBothGroups(scene);
-  const style = `top:${rem(area.top)};height:${rem(area.height)}`;
-  return [
-    chosenStripView(scene, { width: area.width, height: area.stripHeight }),
-    violationBannerView(scene, area),
-    h(
-      'div',
-      { class: `scene ${layout.sizeClass}`, style },
-      connectionsView(scene, layout, area, handlers.link),
-      ...scene.servers.map((server) =>
-        cardView(
-          scene,
-          server,
-          layout,
-          inBothGroups.includes(server.uid),
-          handlers.server?.(server),
-        ),
-      ),
-      layout.nextMessage === null ? null : nextMessageView(scene, layout.nextMessage, handlers),
-      ...layout.stacks.map((stack) => stackView(scene, stack, layout.isBrief, handlers)),
-      overflowCounterView(layout, handlers),
-    ),
-    area.isBelow ? null : legendView(scene, inBothGroups, layout.markers.length > 0),
-  ];
-}
-
-function violationBannerView(
-  { alarm }: Scene,
-  { isBelow, stripHeight }: SceneArea,
-): HTMLElement | null {
-  if (alarm === null) return null;
-  const style = isBelow ? null : `top:${rem(stripHeight)}`;
-  return h(
-    'p',
-    { class: isBelow ? 'violation-banner below' : 'violation-banner', role: 'alert', style },
-    alarm,
+  const cards = scene.servers.map((server) =>
+    cardView(scene, server, plan, inBothGroups.includes(server.uid), handlers.server?.(server)),
   );
+  const next = scene.messages.find(({ name }) => name === scene.next);
+  const message = plan.messages === 'calm' && next ? nextMessageView(scene, next, handlers) : null;
+  message?.style.setProperty('width', rem(plan.messageWidth));
+  const area = h('div', { class: `scene ${plan.sizeClass}`, translate: 'no' }, ...cards, message);
+  const picture = h(
+    'div',
+    { class: isSmall(size) ? 'picture compact' : 'picture' },
+    chosenStripView(scene, size),
+    scene.alarm !== null && h('p.violation-banner', { role: 'alert' }, scene.alarm),
+    area,
+    legendView(scene, inBothGroups, plan.messages === 'calm'),
+  );
+  container.append(picture, plan.messages === 'tray' ? trayView(scene, handlers) : '');
+
+  const heightOf = (element: HTMLElement | null) => (element ? sizeOf(element, 'outer').height : 0);
+  const measures = {
+    room: sizeOf(area),
+    cardHeights: cards.map(heightOf),
+    messageHeight: heightOf(message),
+  };
+  const layout = layOutScene(scene, plan, measures);
+  const place = (element: HTMLElement | null, box: Box | null | undefined) => {
+    if (element !== null && box) element.style.cssText += positionStyle(box);
+  };
+  area.style.minHeight = rem(layout.height);
+  for (const [index, { uid }] of scene.servers.entries())
+    place(cards[index] ?? null, layout.cards.get(uid));
+  place(message, layout.nextMessage);
+  area.prepend(connectionsView(scene, layout, plan.messages !== 'stacks', handlers.connection));
+  area.append(
+    ...layout.markers.map((marker) => markerView(scene, marker, handlers)),
+    ...layout.stacks.map((stack) => stackView(scene, stack, layout.isBrief, handlers)),
+  );
+  if (layout.overflow === null) return;
+  const counter = counterView(layout.overflow.messages, 'others', ' more', handlers);
+  place(area.appendChild(counter), layout.overflow.at);
 }
 
 /** Renders the message that arrives next. */
-function nextMessageView(
-  scene: Scene,
-  { message, ...box }: Box & { readonly message: SceneMessage },
-  handlers: StageHandlers,
-): HTMLElement {
+function nextMessageView(scene: Scene, message: SceneMessage, { nextMessage }: StageHandlers) {
   const { type, id, instance, says, from, to } = message;
   return buttonOrDiv(
-    handlers.message?.(message),
+    nextMessage,
     {
       class: `next-message ${type}`,
       'data-from': from,
       'data-to': to,
-      style: `${positionStyle(box)};${proposerHueStyle(scene, message)}`,
+      style: proposerHueStyle(scene, message),
     },
     h('b', `${formatMessageRoute(message)}  ${type} ${id}`),
     h(
@@ -141,6 +120,23 @@ function nextMessageView(
   );
 }
 
+/** Renders a triangle that points where its message goes. The keyboard uses the tray instead. */
+function markerView(scene: Scene, marker: MessageMarker, handlers: StageHandlers): HTMLElement {
+  const { message, degrees } = marker;
+  const triangle = svgElement('path', { d: 'M-5-5L6 0L-5 5Z', transform: `rotate(${degrees})` });
+  return h(
+    'div',
+    {
+      class: `message-marker ${message.type}${scene.next === message.name ? ' next' : ''}`,
+      style: `${positionStyle(marker)};${proposerHueStyle(scene, message)}`,
+      title: formatSceneMessage(message),
+      ...handlers.message?.(message),
+      'aria-hidden': 'true',
+    },
+    svgElement('svg', { viewBox: '-7 -7 14 14' }, triangle),
+  );
+}
+
 /** Renders the messages from one sender to one receiver, and a counter of those that are hidden. */
 function stackView(
   scene: Scene,
@@ -148,16 +144,7 @@ function stackView(
   isBrief: boolean,
   handlers: StageHandlers,
 ): HTMLElement {
-  const route = `from ${from ?? 'a client'} to ${to}`;
-  const key = `more ${from ?? ''}${to}`;
-  const counter =
-    rest.length === 0
-      ? null
-      : buttonOrDiv(
-          handlers.overflowCounter?.(rest, route, key),
-          { class: 'more' },
-          `+${rest.length}`,
-        );
+  const counter = rest.length > 0 && counterView(rest, `${from ?? ''}${to}`, '', handlers);
   return h(
     'div.message-stack',
     { style: positionStyle(box) },
@@ -168,20 +155,28 @@ function stackView(
   );
 }
 
-/** Renders all messages in flight as a list, for a stage that has no room to show them all. */
-export function messageListView(scene: Scene, handlers: StageHandlers): HTMLElement {
-  const chips = scene.messages.map((message) => chipView(scene, message, true, handlers));
-  return h('div.in-flight', { role: 'group', 'aria-label': 'messages in flight' }, ...chips);
+/** Renders the oldest messages and the next one as a list, and a counter of the others. */
+function trayView(scene: Scene, handlers: StageHandlers): HTMLElement {
+  const { messages, next } = scene;
+  const count = messages.length > TRAY_CELLS ? TRAY_CELLS - 1 : TRAY_CELLS;
+  const late = messages.slice(count).filter(({ name }) => name === next);
+  const shown = [...messages.slice(0, count - late.length), ...late];
+  const rest = messages.filter((message) => !shown.includes(message));
+  return h(
+    'div.tray',
+    { role: 'group', 'aria-label': 'messages in flight', translate: 'no' },
+    ...shown.map((message) => chipView(scene, message, true, handlers)),
+    rest.length > 0 && counterView(rest, 'others', ' more', handlers),
+  );
 }
 
 function chipView(scene: Scene, message: SceneMessage, isBrief: boolean, handlers: StageHandlers) {
   const { name, type, id, instance, carries, to } = message;
-  const isNext = scene.next === name;
   return buttonOrDiv(
     handlers.message?.(message),
     {
-      class: `chip ${type.replaceAll(/[ -]/g, '_')}${isNext ? ' next' : ''}`,
-      'data-message': name,
+      class: `chip ${type.replaceAll(/[ -]/g, '_')}${scene.next === name ? ' next' : ''}`,
+      'data-key': `message ${name}`,
       'data-to': to,
       style: proposerHueStyle(scene, message),
       title: formatSceneMessage(message),
@@ -193,27 +188,19 @@ function chipView(scene: Scene, message: SceneMessage, isBrief: boolean, handler
   );
 }
 
-/** Renders the counter of the messages that do not fit beside their connection. */
-function overflowCounterView(
-  { overflow }: SceneLayout,
-  handlers: StageHandlers,
-): HTMLElement | null {
-  if (overflow === null) return null;
-  const { messages, at } = overflow;
-  const props = handlers.overflowCounter?.(messages, 'on other connections', 'more');
-  return buttonOrDiv(
-    props,
-    { class: 'more standalone', style: positionStyle(at) },
-    `+${messages.length} more`,
-  );
+function counterView(
+  messages: readonly SceneMessage[],
+  key: string,
+  suffix: string,
+  { counter }: StageHandlers,
+): HTMLElement {
+  const props = { class: 'more', 'data-key': `more ${key}`, title: 'more messages' };
+  return buttonOrDiv(counter?.(messages), props, `+${messages.length}${suffix}`);
 }
 
-/**
- * Renders the legend: what the shape around each group of voters means, and which servers are in
- * both groups.
- */
-function legendView(scene: Scene, inBothGroups: readonly Uid[], hasMarkers: boolean): HTMLElement {
-  const { groups, servers, quorumLabel } = scene;
+/** Renders what the shape around each group of voters means, and which servers are in both. */
+function legendView(scene: Scene, inBothGroups: readonly Uid[], isCalm: boolean): HTMLElement {
+  const { groups, servers, quorumLabel, messages, next } = scene;
   const items = groups.map(({ uids, owner, label, isQuorum, hasSeveralIds, kind }) => {
     const whyNoQuorum = hasSeveralIds ? 'under different ids' : '';
     const remark = isQuorum ? quorumLabel : whyNoQuorum;
@@ -226,11 +213,10 @@ function legendView(scene: Scene, inBothGroups: readonly Uid[], hasMarkers: bool
     );
   });
   const both = inBothGroups.toSorted().join(' and ');
-  const inBoth = `${both} ${inBothGroups.length === 1 ? 'is' : 'are'} in both`;
   return h(
     'p.legend',
     ...items,
-    inBothGroups.length === 0 ? null : h('b.shared', inBoth),
-    hasMarkers ? h('span.marks', '▸ other messages') : null,
+    both !== '' && h('b.shared', `${both} ${inBothGroups.length === 1 ? 'is' : 'are'} in both`),
+    isCalm && messages.some(({ name }) => name !== next) && h('span.marks', '▸ other messages'),
   );
 }

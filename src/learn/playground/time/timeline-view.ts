@@ -1,90 +1,80 @@
 /// <reference lib="dom" />
-/**
- * Renders the timeline of the expert view: a slider over all moments of the simulated run, and one
- * lane per server that shows its state over time.
- */
-
-import { formatClockTime } from '../labels.ts';
-import type { ExpertState } from '../page/expert-state.ts';
+/** A slider over all moments of a run, on top of one lane per server that shows its state. */
 import { hueOf } from '../stage/hues.ts';
-import type { Step } from '../story-session.ts';
-import { buildTimeline, EMPTY_TIMELINE, type StateInterval, timelineIndex } from '../timeline.ts';
 import { h, replaceContentIfChanged, svgElement } from '../ui/dom.ts';
 
-/** The opacity of a server's lane in each state. */
+/** A running server is a `candidate` while it proposes, and `calm` while it is idle. */
+export type LaneState = keyof typeof OPACITY;
 const OPACITY = { down: 0.6, calm: 0.25, candidate: 0.6, master: 1 };
+
+/** A server's state at each moment of a run. */
+export interface Lane {
+  readonly uid: string;
+  readonly states: readonly LaneState[];
+}
 
 /** The timeline. Its slider is created only once, because replacing it would abort a drag. */
 export class TimelineView {
-  readonly #app: ExpertState;
+  readonly element: HTMLElement;
   readonly #lanes = h('div.strips');
   readonly #slider: HTMLInputElement;
   readonly #label = h('output');
-  #timeline = EMPTY_TIMELINE;
-  /** The last step of the cached timeline, which is rebuilt only when this step changes. */
-  #lastStep: Step | undefined;
 
-  constructor(app: ExpertState, container: HTMLElement) {
-    this.#app = app;
-    const oninput = () => this.#goTo(Number(this.#slider.value));
-    const props = {
-      type: 'range',
-      min: 0,
-      'data-key': 'timeline',
-      'aria-label': 'timeline',
-      oninput,
+  /**
+   * Calls `onSeek` with the index of each moment to which the user moves the slider. One drag
+   * causes many calls: `continuesDrag` is true in all but the first.
+   */
+  constructor(onSeek: (index: number, continuesDrag: boolean) => void) {
+    let isDragged = false;
+    const oninput = () => {
+      onSeek(this.#slider.valueAsNumber, isDragged);
+      isDragged = true;
     };
+    const endDrag = () => {
+      isDragged = false;
+    };
+    const listeners = { oninput, onchange: endDrag, onpointerdown: endDrag, onkeydown: endDrag };
+    const props = { type: 'range', 'data-key': 'timeline', 'aria-label': 'timeline', ...listeners };
     this.#slider = h('input', props) as HTMLInputElement;
-    container.append(this.#lanes, this.#slider, this.#label);
+    this.element = h('div.tape', this.#lanes, this.#slider, this.#label);
   }
 
-  render(): void {
-    const { session } = this.#app;
-    const cluster = session.stage;
-    const { known, place } = session;
-    const lastStep = known.at(-1);
-    if (lastStep !== this.#lastStep) this.#timeline = buildTimeline(session);
-    this.#lastStep = lastStep;
-    const { positions } = this.#timeline;
-    const currentIndex = timelineIndex(positions, place);
-    const time = formatClockTime(cluster?.nowMs ?? 0);
-    const label = `moment ${currentIndex + 1} of ${positions.length} · ${time}`;
-    this.#slider.max = String(Math.max(1, positions.length - 1));
-    this.#slider.value = String(currentIndex);
+  /** Shows the moment `index`, whose simulated time is `nowMs`. Draws `lanes` only if it is new. */
+  render(lanes: readonly Lane[], index: number, nowMs: number): void {
+    const count = lanes[0]?.states.length ?? 1;
+    const label = `moment ${index + 1} of ${count} · ${formatClockTime(nowMs)}`;
+    this.#slider.max = String(count - 1);
+    this.#slider.value = String(index);
     this.#slider.setAttribute('aria-valuetext', label);
     this.#label.textContent = label;
-    const dependencies = [positions.length, lastStep, cluster?.uids.length];
-    replaceContentIfChanged(this.#lanes, dependencies, () => [this.#draw()]);
+    const viewBox = `0 0 ${count} ${lanes.length}`;
+    const props = { viewBox, preserveAspectRatio: 'none', 'aria-hidden': 'true' };
+    replaceContentIfChanged(this.#lanes, [lanes], () => [
+      svgElement('svg', props, ...lanes.flatMap(laneView)),
+    ]);
   }
+}
 
-  #goTo(index: number): void {
-    const { positions } = this.#timeline;
-    const position = positions[index];
-    if (position !== undefined) this.#app.goTo(position);
-  }
+/** Renders a rectangle for each range of moments in which the server's state stays the same. */
+function laneView({ uid, states }: Lane, row: number, lanes: readonly Lane[]): SVGElement[] {
+  const starts = [...states.entries()].filter(([index, state]) => state !== states[index - 1]);
+  return starts.map(([x, state], index) =>
+    svgElement('rect', {
+      x,
+      y: row + 0.05,
+      width: (starts[index + 1]?.[0] ?? states.length) - x,
+      height: 0.9,
+      fill: state === 'down' ? 'var(--down)' : hueOf(lanes, uid),
+      opacity: OPACITY[state],
+    }),
+  );
+}
 
-  #draw(): SVGElement {
-    const { positions, strips } = this.#timeline;
-    const box = `0 0 ${Math.max(1, positions.length - 1)} 100`;
-    return svgElement(
-      'svg',
-      { viewBox: box, preserveAspectRatio: 'none', 'aria-hidden': 'true' },
-      ...strips.map((interval) => this.#intervalView(interval)),
-    );
-  }
-
-  #intervalView({ uid, lane, from, to, kind }: StateInterval): SVGElement {
-    const cluster = this.#app.stage;
-    const { servers = [] } = cluster ?? {};
-    const height = 100 / (cluster?.uids.length ?? 1);
-    const isGrey = kind === 'down' || cluster === null;
-    return svgElement('rect', {
-      x: from,
-      y: lane * height + 2,
-      width: to - from,
-      height: height - 4,
-      fill: isGrey ? 'var(--down)' : hueOf(servers, uid),
-      opacity: OPACITY[kind],
-    });
-  }
+/** Formats a time as `00:04.506`, or as `1:00:04.506` from one hour on. */
+function formatClockTime(ms: number): string {
+  const seconds = Math.floor(ms / 1_000);
+  const twoDigits = (part: number) => String(part).padStart(2, '0');
+  const hours = seconds >= 3_600 ? `${Math.floor(seconds / 3_600)}:` : '';
+  const clock = `${hours}${twoDigits(Math.floor(seconds / 60) % 60)}:${twoDigits(seconds % 60)}`;
+  return `${clock}.${String(Math.floor(ms % 1_000)).padStart(3, '0')}`;
 }

@@ -3,13 +3,13 @@
  * The playground's form controls, and the keys that step through a lesson, an exercise or the
  * tutorial.
  */
-import { h, type Props } from './dom.ts';
+import { h, isComposing, type Props } from './dom.ts';
 import { writeStorage } from './storage.ts';
 import { THEME_STORAGE_KEY } from './theme.ts';
 
 /** Creates a button. `key` becomes its `data-key`, used to restore the focus after a render. */
 export function button(
-  label: string,
+  label: string | Node,
   key: string,
   onActivate: () => void,
   props: Props = {},
@@ -21,8 +21,8 @@ export function button(
 export function select(
   props: Props,
   options: readonly (readonly [string, string])[],
-  selected: string,
-  onSelect: (value: string) => void,
+  selected: string | undefined,
+  onSelect: (value: string) => void = () => {},
 ): HTMLElement {
   const onchange = (event: Event) => onSelect((event.target as HTMLSelectElement).value);
   return h(
@@ -53,27 +53,17 @@ export function stepsView(current: number, last: number): HTMLElement {
   return h('span.steps', { role: 'img', 'aria-label': `step ${current} of ${last}` }, ...dots);
 }
 
-/** Renders a view. If that removes the focused element, the focus moves to the main button. */
-export function keepFocus(view: HTMLElement, render: () => void): void {
-  const hadFocus = view.contains(document.activeElement);
-  render();
-  if (!hadFocus || view.contains(document.activeElement)) return;
-  view.querySelector<HTMLElement>('footer [data-key$=press]')?.focus({ preventScroll: true });
+const CONTROLS = 'a, button, select, input, summary, [role=button]';
+/** Matches text inputs, which need every key. A slider needs only some. */
+const TEXT_INPUTS = 'textarea, input:not([type=checkbox], [type=range])';
+
+/** Returns false if a key is for the browser, for an input method, or for the focused control. */
+export function isKeyForPage(event: KeyboardEvent): boolean {
+  const { ctrlKey, altKey, metaKey, defaultPrevented, target, key } = event;
+  if (ctrlKey || altKey || metaKey || defaultPrevented || isComposing(event)) return false;
+  const owners = /^(?:Arrow|Page)/.test(key) ? `${TEXT_INPUTS}, [type=range]` : TEXT_INPUTS;
+  return !(target instanceof Element && target.matches(owners));
 }
-
-const TEXT_MARGIN_PX = 6;
-
-/**
- * Scrolls the page as little as possible from its top, so that `text` is above the bar of `buttons`.
- * Only on a small screen does the page scroll.
- */
-export function scrollAboveButtons(text: Element | null, buttons: HTMLElement): void {
-  const { top, bottom } = text?.getBoundingClientRect() ?? { top: -scrollY, bottom: -scrollY };
-  const hiddenPx = bottom + TEXT_MARGIN_PX - (innerHeight - buttons.offsetHeight);
-  scrollBy(0, Math.ceil(Math.min(top, hiddenPx)));
-}
-
-const CONTROLS = 'a, button, select, input, [role=button]';
 
 /**
  * Returns `'on'` for a key that goes to the next step, and `'back'` for one that goes to the
@@ -84,6 +74,10 @@ export function navigationDirection({ key, target }: KeyboardEvent): 'on' | 'bac
   if (key === 'ArrowLeft' || key === 'PageUp') return 'back';
   const isOnControl = target instanceof Element && target.closest(CONTROLS) !== null;
   return !isOnControl && (key === 'Enter' || key === ' ') ? 'on' : null;
+}
+
+export function themeButton(): HTMLElement {
+  return button('◐', 'theme', toggleTheme, { 'aria-label': 'light or dark' });
 }
 
 export function toggleTheme(): void {

@@ -4,7 +4,7 @@
 
 import { rem } from './lengths.ts';
 
-type Child = Node | string | null | false;
+export type Child = Node | string | null | false;
 type Listener = (event: never) => void;
 /** Attributes, and listeners such as `onclick`. `false` and `null` omit an attribute. */
 export type Props = Readonly<Record<string, string | number | boolean | null | Listener>>;
@@ -102,23 +102,28 @@ export function svgFromMarkup(id: string, width: number, height: number, svg: st
 }
 
 /**
- * Replaces an element's children, preserving the scroll position. The focus moves to the new
- * element that has the same `data-key` attribute as the focused one.
+ * Calls `render`, which replaces elements in `parent`. The focus moves to the new element that has
+ * the same `data-key` attribute as the focused one.
  */
-export function replaceContent(parent: Element, ...children: readonly Child[]): void {
-  const focusedKey = document.activeElement?.getAttribute('data-key') ?? null;
-  const hasFocus = parent.contains(document.activeElement);
-  const { scrollTop, scrollLeft } = parent;
-  parent.replaceChildren(...presentChildren(children));
-  parent.scrollTop = scrollTop;
-  parent.scrollLeft = scrollLeft;
-  if (!hasFocus || focusedKey === null) return;
-  const replacement = parent.querySelector<HTMLElement>(`[data-key="${CSS.escape(focusedKey)}"]`);
+export function keepFocus(parent: Element, render: () => void): void {
+  const focused = document.activeElement;
+  const key = parent.contains(focused) ? focused?.getAttribute('data-key') : null;
+  render();
+  if (!key || parent.contains(document.activeElement)) return;
+  const replacement = parent.querySelector<HTMLElement>(`[data-key="${CSS.escape(key)}"]`);
   replacement?.focus({ preventScroll: true });
 }
 
-/** The `values` of the last call of `replaceContentIfChanged` for each element. */
+/** The `values` with which `replaceContentIfChanged` has rendered each element's content. */
 const renderedValues = new WeakMap<Element, readonly unknown[]>();
+
+/** Replaces an element's children, preserving the scroll position and the focus. */
+export function replaceContent(parent: Element, ...children: readonly Child[]): void {
+  const { scrollTop, scrollLeft } = parent;
+  renderedValues.delete(parent);
+  keepFocus(parent, () => parent.replaceChildren(...presentChildren(children)));
+  if (scrollTop > 0 || scrollLeft > 0) parent.scrollTo(scrollLeft, scrollTop);
+}
 
 /**
  * Replaces an element's children and calls `afterReplace`, but only if `values` have changed since
@@ -130,11 +135,10 @@ export function replaceContentIfChanged(
   render: () => readonly Child[],
   afterReplace: () => void = () => {},
 ): void {
-  const current = values.flat();
   const previous = renderedValues.get(parent);
   const isSame = (value: unknown, index: number) => Object.is(value, previous?.[index]);
-  if (previous?.length === current.length && current.every(isSame)) return;
-  renderedValues.set(parent, current);
+  if (previous?.length === values.length && values.every(isSame)) return;
   replaceContent(parent, ...render());
+  renderedValues.set(parent, values);
   afterReplace();
 }

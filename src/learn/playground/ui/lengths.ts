@@ -12,24 +12,13 @@ function scale(): number {
   return Number.parseFloat(getComputedStyle(document.documentElement).fontSize) / ROOT_FONT_PX;
 }
 
-/** Returns the size of an element in layout pixels. */
-export function sizeOf({ clientWidth, clientHeight }: HTMLElement): Size {
+/** Returns the size of an element in layout pixels: inside its border, or with it. */
+export function sizeOf(element: HTMLElement, edge: 'inner' | 'outer' = 'inner'): Size {
   const factor = scale();
-  return { width: clientWidth / factor, height: clientHeight / factor };
-}
-
-/**
- * Returns the box of `element` relative to `outer`, in layout pixels. `x` and `y` are its centre.
- */
-export function relativeBox(outer: HTMLElement, element: Element): Box {
-  const { left, top } = outer.getBoundingClientRect();
-  const inner = element.getBoundingClientRect();
-  const factor = scale();
-  const width = inner.width / factor;
-  const height = inner.height / factor;
-  const x = (inner.left - left) / factor;
-  const y = (inner.top - top) / factor;
-  return { x: x + width / 2, y: y + height / 2, width, height };
+  const { clientWidth, clientHeight, offsetWidth, offsetHeight } = element;
+  const [width, height] =
+    edge === 'inner' ? [clientWidth, clientHeight] : [offsetWidth, offsetHeight];
+  return { width: width / factor, height: height / factor };
 }
 
 /** Formats a length in layout pixels as a CSS length in `rem`. */

@@ -4,7 +4,6 @@
 import { colourDeclarations } from '../../../learn/playground/colours.ts';
 import { MessageAnimator } from '../../../learn/playground/stage/message-animator.ts';
 import type { Scene, SceneServer } from '../../../learn/playground/stage/scene.ts';
-import type { Density } from '../../../learn/playground/stage/scene-layout.ts';
 import { drawStage } from '../../../learn/playground/stage/stage-view.ts';
 import type { HarmedServer } from '../../../simulator/stories/consequence.ts';
 import type { Picture, RecordedScene } from '../stories/results.ts';
@@ -38,25 +37,27 @@ function showHarm({ chain }: SceneServer, { note }: HarmedServer): Partial<Scene
 
 export class Stage {
   readonly element = h('div.stage', { role: 'group', 'aria-label': 'The servers at this line' });
-  readonly #picture = h('div.picture');
+  readonly #picture = h('div.frame');
   readonly #animator = new MessageAnimator(this.#picture);
   #scene: Scene | null = null;
-  #density: Density = 'calm';
   #marks: Marks = { harmed: [] };
 
   constructor() {
     const root = this.element.attachShadow({ mode: 'open' });
     root.adoptedStyleSheets = [STYLE];
     root.append(this.#picture);
-    new ResizeObserver(() => this.#draw()).observe(this.element);
+    // Drawing can change the height, so only a new width is a reason to draw again.
+    let widthPx = 0;
+    new ResizeObserver(() => {
+      if (this.element.clientWidth !== widthPx) requestAnimationFrame(() => this.#draw());
+      widthPx = this.element.clientWidth;
+    }).observe(this.element);
   }
 
   /** Shows a scene, with the picture's message in full. */
   show(recorded: RecordedScene, { message }: Picture, marks: Marks): void {
     const isCrowded = recorded.servers.length > MAX_SERVERS_WITH_LARGE_CARDS;
     const others = recorded.messages.filter(({ name }) => !isCrowded && name !== message?.name);
-    this.#density = isCrowded ? 'full' : 'calm';
-    this.#picture.classList.toggle('crowded', isCrowded);
     this.#scene = {
       ...recorded,
       // Who is master matters more here than the master's round, which its card shows anyway.
@@ -82,7 +83,7 @@ export class Stage {
 
   #draw(): void {
     if (this.#scene === null || this.element.clientWidth === 0) return;
-    drawStage(this.#picture, this.#scene, this.#density);
+    drawStage(this.#picture, this.#scene);
     for (const { classList, dataset } of selectAll('[data-server]', this.#picture)) {
       const isThis = ({ uid }: Pick<Marks, 'uid'>) => uid === dataset['server'];
       classList.toggle('current', isThis(this.#marks));

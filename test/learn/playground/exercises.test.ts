@@ -5,22 +5,29 @@
 
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { Exercise } from '../../../src/learn/playground/exercise.ts';
-import { GOALS, THREE_SERVERS } from '../../../src/learn/playground/goals.ts';
-import { checkLesson, Lesson } from '../../../src/learn/playground/lesson.ts';
+import { MAX_VALUE_BYTES } from '../../../src/fields.ts';
+import { DEFAULT_CLUSTER } from '../../../src/learn/playground/cluster-settings.ts';
+import { GOALS } from '../../../src/learn/playground/goals.ts';
+import { checkLesson } from '../../../src/learn/playground/lesson.ts';
 import {
   LESSON_FOLLOW_UPS,
   NEXT_GOAL_BY_GOAL,
 } from '../../../src/learn/playground/lesson-follow-ups.ts';
+import { WAIT } from '../../../src/learn/playground/moves.ts';
+import { openCluster, openGoal } from '../../../src/learn/playground/places.ts';
+import type { Playground } from '../../../src/learn/playground/playground.ts';
 import { runToLesson } from '../../../src/learn/playground/run-to-lesson.ts';
-import { parseScript } from '../../../src/learn/playground/script.ts';
+import { encodeViolationFragment } from '../../../src/learn/playground/share.ts';
+import { nextValue } from '../../../src/learn/playground/suggestion.ts';
 import { PROSE } from '../../support/book.ts';
 import { longTest, quickOrLong, quickSample } from '../../support/extent.ts';
+import { openFragment } from '../../support/playground-state.ts';
+import { SOLUTIONS as EXPERT_SOLUTIONS } from '../../support/solutions.ts';
 
-function startExercise(name: string): Exercise {
+function startExercise(name: string): Playground {
   const goal = GOALS.find((candidate) => candidate.name === name);
   assert.ok(goal !== undefined, name);
-  return Exercise.fromGoal(goal);
+  return openGoal(goal);
 }
 
 /**
@@ -28,7 +35,7 @@ function startExercise(name: string): Exercise {
  * or `go` (the main button). `A->B accept` selects and delivers that message, and `lose A->B
  * accept` drops it.
  */
-function play(exercise: Exercise, moves: string): void {
+function play(exercise: Playground, moves: string): void {
   for (const move of moves.split(',').map((text) => text.trim())) {
     const [, lose, route = '', type = ''] = /^(lose )?(\w+->\w+) (\w+)$/.exec(move) ?? [];
     const [verb, argument = ''] = move.split(' ');
@@ -37,14 +44,14 @@ function play(exercise: Exercise, moves: string): void {
       const flight = inFlight.find(({ name }) => name.startsWith(`${route} ${type} `));
       assert.ok(flight !== undefined, `${move}: ${inFlight.map(({ name }) => name).join(', ')}`);
       exercise.selectMessage(flight.name);
-      if (lose === undefined) exercise.performMainAction();
-      else exercise.dropNextMessage();
-    } else if (verb === 'ask') exercise.submitValue(argument);
-    else if (verb === 'crash' || verb === 'start') exercise.toggleServer(argument);
-    else if (verb === 'cut') exercise.toggleConnection(argument.charAt(0), argument.charAt(1));
-    else if (verb === 'wait') exercise.wait();
-    else exercise.performMainAction();
-    assert.doesNotMatch(exercise.statusText, /^(?:cannot|there is no)/, move);
+      if (lose === undefined) exercise.press();
+      else exercise.play(`drop ${exercise.nextMessage?.name}`);
+    } else if (verb === 'ask') exercise.play(`submit ${argument} ${nextValue(exercise.session)}`);
+    else if (verb === 'crash' || verb === 'start') exercise.play(move);
+    else if (verb === 'cut') exercise.play(`cut ${[...argument].join('|')}`);
+    else if (verb === 'wait') exercise.play(WAIT);
+    else exercise.press();
+    assert.equal(exercise.notice, '', move);
   }
 }
 
@@ -76,6 +83,14 @@ suite('An exercise', () => {
     });
   }
 
+  for (const { goal, commands } of quickSample(EXPERT_SOLUTIONS, 4)) {
+    test(`with the goal "${goal}" can be solved on the command line`, () => {
+      const exercise = startExercise(goal);
+      for (const command of commands) exercise.play(command);
+      assert.equal(exercise.progress, 'reached', exercise.session.toStory());
+    });
+  }
+
   test('exists for each goal that a lesson or a broken rule names', () => {
     const goalNames = [
       ...Object.values(LESSON_FOLLOW_UPS).map(({ goal }) => goal),
@@ -87,16 +102,16 @@ suite('An exercise', () => {
   test('describes the effect of the last move', () => {
     const exercise = startExercise('refused');
     play(exercise, 'ask A, ask B');
-    assert.equal(exercise.statusText, 'B starts round 2.B, and asks the others for a promise.');
+    assert.equal(exercise.sentence, 'B starts round 2.B, and asks the others for a promise.');
     play(exercise, 'B->C prepare, A->C prepare');
-    assert.equal(exercise.statusText, 'C refuses A: it has promised 2.B.');
+    assert.equal(exercise.sentence, 'C refuses A: it has promised 2.B.');
   });
 
   test('reports when its goal has become unreachable, and recovers after an undo', () => {
     const exercise = startExercise('without-one');
     play(exercise, 'ask A, A->D prepare');
     assert.deepEqual(
-      [exercise.progress, exercise.unreachableReason],
+      [exercise.progress, exercise.goal?.whyLost?.(exercise.session)],
       ['lost', 'D has received a message about the value.'],
     );
     exercise.undo();
@@ -104,15 +119,15 @@ suite('An exercise', () => {
   });
 
   test('cannot be undone beyond its starting position', () => {
-    const exercise = new Exercise(null, parseScript(THREE_SERVERS));
+    const exercise = openCluster(DEFAULT_CLUSTER, false);
     play(exercise, 'ask A, go');
     for (let step = 0; step < 5; step += 1) exercise.undo();
-    assert.deepEqual([exercise.moveCount, exercise.statusText], [0, '']);
+    assert.deepEqual([exercise.moveStarts.length, exercise.sentence], [0, '']);
     assert.equal(exercise.session.stage?.servers.length, 3);
   });
 
   test('gives each client a different value', () => {
-    const exercise = new Exercise(null, parseScript(THREE_SERVERS));
+    const exercise = openCluster(DEFAULT_CLUSTER, false);
     play(exercise, 'ask A, ask B');
     const commands = exercise.session.script.slice(-2).map(({ text }) => text);
     assert.deepEqual(commands, ['submit A apple', 'submit B pear']);
@@ -120,12 +135,12 @@ suite('An exercise', () => {
 });
 
 /** Presses only the main button until the goal is reached. Returns the labels that it had. */
-function pressUntilSolved(exercise: Exercise): string[] {
+function pressUntilSolved(exercise: Playground): string[] {
   const labels: string[] = [];
   while (exercise.progress !== 'reached') {
     assert.ok(labels.length < 100, `the main button gets nowhere: ${labels.join(', ')}`);
     labels.push(exercise.mainButtonLabel);
-    exercise.performMainAction();
+    exercise.press();
   }
   return labels;
 }
@@ -152,8 +167,8 @@ suite('The main button of an exercise', () => {
         play(exercise, opening);
         for (let press = 0; press < 25 && exercise.progress === 'open'; press += 1) {
           const { mainButtonLabel } = exercise;
-          exercise.performMainAction();
-          assert.equal(exercise.unreachableReason, null, `after "${opening}": ${mainButtonLabel}`);
+          exercise.press();
+          assert.notEqual(exercise.progress, 'lost', `after "${opening}": ${mainButtonLabel}`);
         }
       }
     });
@@ -183,7 +198,7 @@ suite('The main button of an exercise', () => {
 
   test('offers only solutions that reach their goal', () => {
     for (const goal of GOALS.filter(({ solution }) => solution !== undefined)) {
-      const exercise = Exercise.fromGoal(goal);
+      const exercise = openGoal(goal);
       for (const command of goal.solution ?? []) exercise.session.execute(command);
       assert.equal(exercise.progress, 'reached', goal.name);
     }
@@ -214,37 +229,61 @@ suite('The main button of an exercise', () => {
   test('offers to open the expert view if the goal can only be reached there', () => {
     const exercise = startExercise('silent-promise');
     play(exercise, 'go, go, go');
-    assert.equal(exercise.mainAction.kind, 'expert');
+    assert.equal(exercise.mainAction, 'expert');
   });
 
   test('leaves no sync request in flight after a wait, and one undo reverts the wait', () => {
     const exercise = startExercise('first-value');
     play(exercise, 'wait, wait');
-    assert.deepEqual([exercise.moveCount, exercise.scene?.messages], [2, []]);
+    assert.deepEqual([exercise.moveStarts.length, exercise.session.stage?.inFlight], [2, []]);
     exercise.undo();
     exercise.undo();
-    assert.equal(exercise.session.steps.length, exercise.setupItemCount);
+    assert.equal(exercise.session.stage?.nowMs, 0);
   });
 });
 
 suite('The text of an exercise', () => {
-  test('says that a server gave up its round after it promised a higher proposal', () => {
-    const exercise = startExercise('refused');
-    play(exercise, 'ask A, ask C, A->B prepare, C->A prepare, B->A promise');
-    assert.equal(exercise.statusText, 'A gives up its own round: it has promised 2.C meanwhile.');
-    assert.equal(exercise.progress, 'open');
+  test('says that a server sends its accepts, although it refuses them itself', () => {
+    const exercise = openCluster(DEFAULT_CLUSTER, false);
+    play(exercise, 'ask A, ask B, lose A->B prepare, go, go, go, go');
+    assert.ok(exercise.session.stage?.inFlight.some(({ name }) => name === 'A->B accept 1st'));
+    assert.equal(
+      exercise.sentence,
+      'A asks the others to accept “apple”, but refuses it itself: it has promised 2.B.',
+    );
+  });
+
+  test('says that a command has found no message, and not that one was lost', () => {
+    const exercise = openCluster(DEFAULT_CLUSTER);
+    for (const command of ['drop A->B nack', 'deliver A->B nack']) {
+      exercise.play(command);
+      assert.match(exercise.sentence, new RegExp(`^${command} \\(no`));
+    }
+  });
+
+  test('says that servers refuse a value that is too long, and chooses the longest one', () => {
+    const exercise = openCluster(DEFAULT_CLUSTER);
+    const chosenAfter = (command: string, bytes: number) => {
+      exercise.play(`${command} ${'x'.repeat(bytes - '""'.length)}`);
+      const isRefused = /servers refuse a value above 32768 bytes/.test(exercise.sentence);
+      exercise.play('deliver all');
+      return [isRefused, exercise.session.events.some(({ event }) => event === 'chosen')];
+    };
+    assert.deepEqual(chosenAfter('submit A', 40_000), [true, false]);
+    assert.deepEqual(chosenAfter('request A c1', MAX_VALUE_BYTES + 1), [true, false]);
+    assert.deepEqual(chosenAfter('submit A', MAX_VALUE_BYTES), [false, true]);
   });
 
   test('says that a promise has no effect if the proposer already has a quorum', () => {
     const exercise = startExercise('first-value');
     play(exercise, 'ask A, A->B prepare, A->C prepare, B->A promise, C->A promise');
-    assert.match(exercise.statusText, /^A already had promises from a quorum/);
+    assert.match(exercise.sentence, /^A already had promises from a quorum/);
   });
 
   test('does not count acceptances with different proposal ids as one quorum', () => {
     const exercise = startExercise('orphan');
     play(exercise, 'ask A, A->B prepare, B->A promise, ask C, C->A prepare, A->C promise');
-    const { groups, chosen } = exercise.scene ?? assert.fail('no scene');
+    const { groups, chosen } = exercise.sceneWith(null) ?? assert.fail('no scene');
     assert.deepEqual(
       groups.map(({ label, uids, isQuorum, hasSeveralIds }) => [
         label,
@@ -258,16 +297,16 @@ suite('The text of an exercise', () => {
   });
 });
 
-test('an exercise that ends in a violation replays as a lesson, one move per step', () => {
+test('an exercise that ends in a violation replays as a lesson, one move per step', async () => {
   const exercise = startExercise('broken-word');
   play(exercise, SOLUTIONS['broken-word'] ?? '');
-  const story = runToLesson(exercise.session, exercise.setupItemCount, exercise.moveStarts);
+  const story = runToLesson(exercise.session, exercise.moveStarts);
   checkLesson(story);
-  const lesson = new Lesson(story);
-  assert.equal(lesson.page.heading, `I broke Paxos in ${exercise.moveCount} moves`);
-  assert.equal(lesson.stepCount, exercise.moveCount);
+  const lesson = await openFragment(await encodeViolationFragment(story));
+  assert.equal(lesson.lesson?.pageAt(0).heading, 'I broke Paxos in 10 moves');
   assert.equal(lesson.session.violations.length, 0);
-  lesson.goTo(lesson.stepCount);
+  for (const _ of exercise.moveStarts) lesson.press();
+  assert.equal(lesson.progress, 'reached');
   assert.deepEqual(
     lesson.session.violations.map(({ invariant }) => invariant),
     exercise.session.violations.map(({ invariant }) => invariant),
