@@ -38,11 +38,13 @@ export interface Caption {
   readonly icon: Icon | null;
   readonly words: LineText;
   readonly mood: CaptionEmphasis;
+  /** Set if the server shuts down cleanly. That is no alarm, but a fault for its peers. */
+  readonly isStop?: true;
 }
 
-/** Whether a caption reports a fault, such as a crash or a violated invariant. */
-export function isFault({ mood }: Caption): boolean {
-  return mood === 'alarm';
+/** Whether a caption reports a fault, such as a crash, a stop or a violated invariant. */
+export function isFault({ mood, isStop }: Caption): boolean {
+  return mood === 'alarm' || isStop === true;
 }
 
 /** Writes the captions. Pass the turns in order, because a caption depends on earlier ones. */
@@ -260,7 +262,7 @@ function captionOther(event: TraceEvent, turn: readonly TraceEvent[]): Caption |
     case 'fail':
       return alarm(`FAILS: ${formatFailure(event.why)}`);
     case 'stop':
-      return plain('shuts down cleanly');
+      return { ...plain('shuts down cleanly'), isStop: true };
     case 'reply':
       return captionReply(event, turn);
     case 'differs':

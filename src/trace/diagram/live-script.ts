@@ -1,25 +1,19 @@
 /// <reference lib="dom" />
 /// <reference lib="dom.iterable" />
 /**
- * The extra browser script of a live diagram: a space-time diagram that grows while the cluster
- * runs. The script applies each new version of the page, which arrives as a server-sent event, and
- * scrolls to the newest row unless the user has scrolled up.
+ * The script that connects a diagram's page to a running cluster. Each new version of the page
+ * arrives as a server-sent event. All that the user can do is in `DiagramPage`.
  *
  * A browser opens at most six connections to one web server across all tabs, and each live page
  * keeps one open. So once a second tab has been opened, a hidden tab disconnects, and reconnects
  * when it becomes visible again.
  *
- * `LivePage` is embedded in the page as source text. So is `DiagramPage`, the script that every
- * diagram has.
+ * Like `DiagramPage`, the class is embedded in the page as source text.
  */
 import type { DiagramPage } from './page-script.ts';
 
-class LivePage {
-  /** The view counts as scrolled to the bottom if it is within this distance of it. */
-  readonly #bottomMarginPx = 60;
+class LiveUpdates {
   readonly #page: DiagramPage;
-  /** Whether the view is at the bottom and should follow new rows. */
-  #isFollowing = true;
   #events: EventSource | null = null;
   #hasEnded = false;
   /** A channel to the other tabs that show this web server's page. */
@@ -29,18 +23,6 @@ class LivePage {
 
   constructor(page: DiagramPage) {
     this.#page = page;
-    addEventListener('scroll', () => {
-      const { scrollHeight } = document.documentElement;
-      this.#setFollowing(innerHeight + scrollY >= scrollHeight - this.#bottomMarginPx);
-    });
-    // The "newest" hyperlink is shown while the view does not follow the newest row.
-    page.byId('newest').addEventListener('click', (event) => {
-      event.preventDefault();
-      this.#followNewestRow();
-    });
-    document.addEventListener('keydown', ({ key }) => {
-      if (key === 'Escape' && this.#isFollowing) this.#followNewestRow();
-    });
     this.#tabChannel.addEventListener('message', () => {
       this.#isOnlyTab = false;
       this.#updateConnection();
@@ -78,64 +60,12 @@ class LivePage {
     return events;
   }
 
-  #setFollowing(isFollowing: boolean): void {
-    this.#isFollowing = isFollowing;
-    this.#page.byId('newest').hidden = isFollowing;
-  }
-
-  #followNewestRow(): void {
-    this.#page.unpin();
-    this.#page.moveCursorTo(this.#page.data.rows.length - 1);
-    this.#goToEnd();
-  }
-
-  #goToEnd(): void {
-    this.#setFollowing(true);
-    const top = document.documentElement.scrollHeight;
-    window.scrollTo({ top, left: scrollX, behavior: 'instant' });
-  }
-
-  /** Returns the first visible row and its position, to restore the scroll after an update. */
-  #firstVisibleRow(): { readonly number: number; readonly y: number } | null {
-    const { picture, laneHeaders, data, rowsBefore } = this.#page;
-    const { top } = picture.getBoundingClientRect();
-    // The lane headers cover the top of the picture.
-    const y = laneHeaders.getBoundingClientRect().bottom - top;
-    const row = data.rows[this.#page.rowAt(Math.max(0, y))];
-    // Count from the start of the run, because an update may drop old rows from the page.
-    return row === undefined ? null : { number: row.number + rowsBefore, y: top + row.top };
-  }
-
-  /** Applies a new page. The view stays on the same row, or follows the newest one. */
   #applyPage(html: string): void {
-    const page = this.#page;
-    const oldRows = page.data.rows;
-    const wasFollowing = this.#isFollowing;
-    const anchor = wasFollowing ? null : this.#firstVisibleRow();
-    // The selected row is the one under the cursor. There is none before the first update.
-    const isFirstUpdate = page.selectedIndex < 0;
-    const wasLastSelected = page.selectedIndex === oldRows.length - 1;
-    const selectedRow = (oldRows[page.selectedIndex]?.number ?? 0) + page.rowsBefore;
     const next = new DOMParser().parseFromString(html, 'text/html');
-    this.#patch(document.head, next.head);
-    this.#patch(document.body, next.body);
-    page.reloadData();
-    if (isFirstUpdate) page.scrollToLanes();
-    const { fragmentRowIndex, rowsBefore, data } = page;
-    // If the URL fragment names a row, go there rather than to the newest row.
-    if (isFirstUpdate && fragmentRowIndex >= 0) {
-      this.#setFollowing(false);
-      return page.moveCursorAndScrollTo(fragmentRowIndex);
-    }
-    const shouldFollow = fragmentRowIndex < 0 && (wasFollowing || wasLastSelected);
-    page.moveCursorTo(shouldFollow ? data.rows.length - 1 : page.indexOf(selectedRow - rowsBefore));
-    if (wasFollowing) return this.#goToEnd();
-    const anchorRow =
-      anchor === null ? undefined : data.rows[page.indexOf(anchor.number - rowsBefore)];
-    if (anchor !== null && anchorRow !== undefined) {
-      scrollBy(0, page.picture.getBoundingClientRect().top + anchorRow.top - anchor.y);
-    }
-    this.#setFollowing(false);
+    this.#page.update(() => {
+      this.#patch(document.head, next.head);
+      this.#patch(document.body, next.body);
+    });
   }
 
   /** Patches `current` to match `next` in place, which preserves the state of its controls. */
@@ -160,4 +90,4 @@ class LivePage {
 }
 
 /** The script text. It must come after `PAGE_SCRIPT`, which defines `page`. */
-export const LIVE_SCRIPT = `new (${LivePage})(page);\n`;
+export const LIVE_SCRIPT = `new (${LiveUpdates})(page);\n`;

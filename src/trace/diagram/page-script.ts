@@ -5,6 +5,9 @@
  * move a cursor, and a panel shows every server's state at that row, in one box (*card*) per
  * server. All data is inserted as text, never as markup.
  *
+ * A saved page and a live one have this same script. While the view is at the end and no row is
+ * pinned, it *follows* the rows that `update` adds.
+ *
  * The class is embedded in the page as source text, by `toString`. So it may refer only to itself
  * and to browser globals.
  */
@@ -67,12 +70,12 @@ export interface ViolationData {
 }
 
 export class DiagramPage {
-  data = this.#readData();
-  readonly picture = this.byId('rows');
+  #data = this.#readData();
+  readonly #picture = this.byId('rows');
   /** The server names above the picture. */
-  readonly laneHeaders = this.byId('lane-headers');
+  readonly #laneHeaders = this.byId('lane-headers');
   /** The index of the row under the cursor, or -1. */
-  selectedIndex = -1;
+  #selectedIndex = -1;
   /** A window narrower than this starts with its panel collapsed. */
   readonly #narrowScreenPx = 700;
   /** Scrolling keeps the selected row at least this far from the edges of the view. */
@@ -80,23 +83,23 @@ export class DiagramPage {
   #highlighted: readonly Element[] = [];
   /** Whether the cursor is pinned to its row, and so does not follow the mouse. */
   #isPinned = false;
-  /**
-   * False for a live page, where selecting a row does not pin the cursor. Only a live page has the
-   * element `newest`, a hyperlink to the newest row.
-   */
-  readonly #isStatic = document.getElementById('newest') === null;
+  #isFollowing = true;
+  /** The view counts as at the end if it is within this distance of it. */
+  readonly #endMarginPx = 60;
+  /** The scroll position that the script has set last. Any other comes from the user. */
+  #ownScrollY = 0;
   #mouseY: number | null = null;
   /** The scroll containers of the picture's parts. They scroll horizontally together. */
   readonly #scrollers = [...document.querySelectorAll('.scroll-x')];
   readonly #keys: Readonly<Record<string, () => void>> = {
-    j: () => this.#selectRow(this.selectedIndex + 1),
-    k: () => this.#selectRow(this.selectedIndex - 1),
+    j: () => this.#selectRow(this.#selectedIndex + 1),
+    k: () => this.#selectRow(this.#selectedIndex - 1),
     n: () => this.#jumpToViolation(1),
     p: () => this.#jumpToViolation(-1),
     c: () => this.#jumpToMark('chosen'),
     i: () => this.#jumpToMark('instance'),
     f: () => this.#jumpToMark('fault'),
-    Escape: () => this.unpin(),
+    Escape: () => this.#unpin(),
   };
 
   constructor() {
@@ -105,13 +108,19 @@ export class DiagramPage {
     this.#listenToPanel();
     addEventListener('hashchange', () => this.#followFragment());
     if (innerWidth < this.#narrowScreenPx) this.#togglePanel();
-    if (this.data.rows.length === 0) return;
-    this.scrollToLanes();
-    const [firstViolation] = this.shownViolations();
+    this.#begin();
+  }
+
+  /** Shows the first rows: at the row that the URL names, or else at the first violation. */
+  #begin(): void {
+    if (this.#data.rows.length === 0) return;
+    this.#scrollToLanes();
+    const [firstViolation] = this.#shownViolations();
     this.#isPinned = firstViolation !== undefined;
-    if (firstViolation === undefined) this.moveCursorTo(0);
-    else this.moveCursorAndScrollTo(this.indexOf(firstViolation.row));
+    if (firstViolation === undefined) this.#moveCursorTo(0);
+    else this.#moveCursorAndScrollTo(this.#indexOf(firstViolation.row));
     this.#followFragment();
+    this.#setFollowing(this.#isAtEnd);
   }
 
   byId(id: string): HTMLElement {
@@ -122,76 +131,121 @@ export class DiagramPage {
     return JSON.parse(this.byId('data').textContent ?? '');
   }
 
-  /** Reloads the embedded data after a live update has replaced the page's content. */
-  reloadData(): void {
-    this.data = this.#readData();
-    this.selectedIndex = -1;
-    this.fillLeftColumn();
-    this.applyFilters();
+  /** Calls `replace`, which adds and drops rows. The view stays on its row, or follows. */
+  update(replace: () => void): void {
+    const wasEmpty = this.#data.rows.length === 0;
+    const wasFollowing = this.#isFollowing;
+    // Count rows from the start of the run, because old ones may be dropped.
+    const selected = (this.#data.rows[this.#selectedIndex]?.number ?? 0) + this.#rowsBefore;
+    const visibleY = this.#laneHeaders.getBoundingClientRect().bottom - this.#pictureTop;
+    const anchor = this.#data.rows[this.#rowAt(Math.max(0, visibleY))];
+    const anchorNumber = (anchor?.number ?? 0) + this.#rowsBefore;
+    const anchorY = this.#pictureTop + (anchor?.top ?? 0);
+    replace();
+    this.#data = this.#readData();
+    this.#fillLeftColumn();
+    this.#applyFilters();
+    if (wasEmpty) this.#begin();
+    if (wasFollowing && !this.#isPinned) return this.#follow();
+    if (wasEmpty) return;
+    const index = this.#indexOf(selected - this.#rowsBefore);
+    if (index < 0 && this.#isPinned) {
+      this.#unpin();
+      this.byId('jump-status').textContent = `Row ${selected} is now only in the traces.`;
+    }
+    this.#moveCursorTo(index);
+    const moved = this.#data.rows[this.#indexOf(anchorNumber - this.#rowsBefore)];
+    if (moved !== undefined) this.#scrollBy(this.#pictureTop + moved.top - anchorY);
   }
 
-  shownViolations(): readonly ViolationData[] {
-    return this.data.violations.filter((violation) => this.indexOf(violation.row) >= 0);
+  get #pictureTop(): number {
+    return this.#picture.getBoundingClientRect().top;
   }
 
-  get rowsBefore(): number {
-    return this.data.before;
+  get #isAtEnd(): boolean {
+    return innerHeight + scrollY >= document.documentElement.scrollHeight - this.#endMarginPx;
+  }
+
+  #scrollBy(distancePx: number): void {
+    scrollBy(0, distancePx);
+    this.#ownScrollY = scrollY;
+  }
+
+  /** While the view does not follow, a link shows the way back. */
+  #setFollowing(isAtEnd: boolean): void {
+    this.#isFollowing = isAtEnd && !this.#isPinned;
+    this.byId('newest').hidden = this.#isFollowing;
+  }
+
+  /** Goes to the newest row, and follows the rows after it. */
+  #follow(): void {
+    this.#moveCursorTo(this.#data.rows.length - 1);
+    this.#scrollBy(document.documentElement.scrollHeight);
+    this.#setFollowing(true);
+  }
+
+  #shownViolations(): readonly ViolationData[] {
+    return this.#data.violations.filter((violation) => this.#indexOf(violation.row) >= 0);
+  }
+
+  get #rowsBefore(): number {
+    return this.#data.before;
   }
 
   /** Returns the index of the row with this number, or -1 if it is not in the picture. */
-  indexOf(number: number): number {
-    return this.data.rows.findIndex((row) => row.number === number);
+  #indexOf(number: number): number {
+    return this.#data.rows.findIndex((row) => row.number === number);
   }
 
   /** The index of the row that the URL fragment names, or -1. */
-  get fragmentRowIndex(): number {
-    return this.indexOf(Number(location.hash.slice(1)) - this.rowsBefore);
+  get #fragmentRowIndex(): number {
+    return this.#indexOf(Number(location.hash.slice(1)) - this.#rowsBefore);
   }
 
   /** Returns the index of the row at this y of the picture, by binary search. */
-  rowAt(y: number): number {
+  #rowAt(y: number): number {
     let from = 0;
-    let to = this.data.rows.length - 1;
+    let to = this.#data.rows.length - 1;
     while (from < to) {
       const middle = (from + to) >> 1;
-      if ((this.data.rows[middle]?.bottom ?? 0) > y) to = middle;
+      if ((this.#data.rows[middle]?.bottom ?? 0) > y) to = middle;
       else from = middle + 1;
     }
     return from;
   }
 
-  moveCursorAndScrollTo(index: number): void {
-    this.moveCursorTo(index, /* shouldScroll */ true);
+  #moveCursorAndScrollTo(index: number): void {
+    this.#moveCursorTo(index, /* shouldScroll */ true);
   }
 
-  moveCursorTo(index: number, shouldScroll = false): void {
-    const { rows } = this.data;
+  #moveCursorTo(index: number, shouldScroll = false): void {
+    const { rows } = this.#data;
     const clamped = Math.max(0, Math.min(rows.length - 1, index));
     const row = rows[clamped];
     if (row === undefined) return;
-    this.selectedIndex = clamped;
+    this.#selectedIndex = clamped;
     const cursor = this.byId('cursor');
     cursor.setAttribute('y', `${row.top}`);
     cursor.setAttribute('height', `${row.bottom - row.top}`);
     cursor.removeAttribute('visibility');
     for (const arrow of this.#highlighted) arrow.classList.remove('highlighted');
     const selector = `[data-from="${row.number}"],[data-to="${row.number}"]`;
-    this.#highlighted = [...this.picture.querySelectorAll(selector)];
+    this.#highlighted = [...this.#picture.querySelectorAll(selector)];
     for (const arrow of this.#highlighted) arrow.classList.add('highlighted');
     this.#showPanel(row);
     if (shouldScroll) this.#scrollTo(row);
   }
 
   #scrollTo(row: RowData): void {
-    const top = this.picture.getBoundingClientRect().top + row.top;
+    const top = this.#pictureTop + row.top;
     const bottom = top + row.bottom - row.top;
     const panel = document.querySelector('aside')?.getBoundingClientRect();
     // In a narrow window, the panel spans the whole width and covers the bottom of the picture.
     const isPanelAtBottom = panel?.left === 0;
-    const visibleTop = this.laneHeaders.getBoundingClientRect().height + this.#scrollMarginPx;
+    const visibleTop = this.#laneHeaders.getBoundingClientRect().height + this.#scrollMarginPx;
     const visibleBottom = (isPanelAtBottom ? panel.top : innerHeight) - this.#scrollMarginPx;
     if (top < visibleTop || bottom > visibleBottom)
-      scrollBy(0, top - (visibleTop + visibleBottom) / 2);
+      this.#scrollBy(top - (visibleTop + visibleBottom) / 2);
     for (const box of this.#scrollers) {
       const isInView = row.left >= box.scrollLeft && row.right <= box.scrollLeft + box.clientWidth;
       if (!isInView) box.scrollLeft = row.left - this.#scrollMarginPx;
@@ -201,10 +255,10 @@ export class DiagramPage {
   #showPanel(row: RowData): void {
     const caption = row.words === '' ? '' : `: ${row.words}`;
     const times = row.clock === '' ? row.time : `${row.time} \u00b7 ${row.clock} UTC`;
-    const position = `row ${row.number + this.rowsBefore} \u00b7 ${times} \u00b7 ${row.server}`;
+    const position = `row ${row.number + this.#rowsBefore} \u00b7 ${times} \u00b7 ${row.server}`;
     this.byId('current-row').textContent = position + caption;
     const latest = new Map<string, ServerStateData>();
-    for (const state of this.data.standings) {
+    for (const state of this.#data.standings) {
       if (state.row > row.number) break;
       latest.set(state.server, state);
     }
@@ -213,7 +267,7 @@ export class DiagramPage {
       card.classList.toggle('acting', server === row.server);
       this.#showCard(card, latest.get(server), row);
     }
-    const violations = this.shownViolations().filter((violation) => violation.row === row.number);
+    const violations = this.#shownViolations().filter((violation) => violation.row === row.number);
     const descriptions = violations.map(({ words }) => words);
     this.byId('violation').textContent = descriptions.join(' ');
   }
@@ -231,16 +285,24 @@ export class DiagramPage {
 
   /** Moves the cursor to a row and puts the row in the URL fragment, so that it can be shared. */
   #selectRow(index: number): void {
-    if (this.data.rows.length === 0) return;
-    this.#isPinned = this.#isStatic;
-    this.moveCursorAndScrollTo(index);
-    const number = this.data.rows[this.selectedIndex]?.number ?? 0;
-    this.#setFragment(`#${number + this.rowsBefore}`);
+    if (this.#data.rows.length === 0) return;
+    this.#pin(index);
+    const number = this.#data.rows[this.#selectedIndex]?.number ?? 0;
+    this.#setFragment(`#${number + this.#rowsBefore}`);
+  }
+
+  #pin(index: number): void {
+    this.#isPinned = true;
+    this.#setFollowing(false);
+    this.byId('jump-status').textContent = '';
+    this.#moveCursorAndScrollTo(index);
   }
 
   /** Releases the selected row, so that the cursor follows the mouse, or the newest row. */
-  unpin(): void {
+  #unpin(): void {
     this.#isPinned = false;
+    this.#setFollowing(this.#isAtEnd);
+    this.byId('jump-status').textContent = '';
     this.#setFragment('');
   }
 
@@ -254,20 +316,24 @@ export class DiagramPage {
 
   /** Jumps to the next violation, or to the previous one if `step` is negative. Wraps around. */
   #jumpToViolation(step: number): void {
-    const rows = this.shownViolations().map((violation) => this.indexOf(violation.row));
-    const later = rows.find((row) => row > this.selectedIndex) ?? rows[0];
-    const earlier = rows.findLast((row) => row < this.selectedIndex) ?? rows.at(-1);
-    const next = step > 0 ? later : earlier;
-    if (next !== undefined) this.#selectRow(next);
+    const rows = this.#shownViolations().map((violation) => this.#indexOf(violation.row));
+    const later = rows.find((row) => row > this.#selectedIndex) ?? rows[0];
+    const earlier = rows.findLast((row) => row < this.#selectedIndex) ?? rows.at(-1);
+    this.#jumpTo(step > 0 ? later : earlier, 'violation');
+  }
+
+  #jumpTo(index: number | undefined, noun: string): void {
+    if (index !== undefined) this.#selectRow(index);
+    else this.byId('jump-status').textContent = `The picture shows no ${noun}.`;
   }
 
   /** Returns the indexes of the rows in which an instance is first reached by any server. */
   #newInstances(): readonly number[] {
     let highest = 1;
-    return this.data.standings.flatMap(({ row, number }) => {
+    return this.#data.standings.flatMap(({ row, number }) => {
       if (number <= highest) return [];
       highest = number;
-      return [this.indexOf(row)];
+      return [this.#indexOf(row)];
     });
   }
 
@@ -276,27 +342,25 @@ export class DiagramPage {
     const rows =
       mark === 'instance'
         ? this.#newInstances().filter((index) => index >= 0)
-        : this.data.rows.flatMap((row, index) => (row.marks.includes(mark) ? [index] : []));
-    const next = rows.find((row) => row > this.selectedIndex) ?? rows[0];
-    if (next !== undefined) this.#selectRow(next);
+        : this.#data.rows.flatMap((row, index) => (row.marks.includes(mark) ? [index] : []));
+    const noun = { chosen: 'chosen value', instance: 'new instance' }[mark] ?? mark;
+    this.#jumpTo(rows.find((row) => row > this.#selectedIndex) ?? rows[0], noun);
   }
 
   #followFragment(): void {
-    if (this.fragmentRowIndex < 0) return;
-    this.#isPinned = this.#isStatic;
-    this.moveCursorAndScrollTo(this.fragmentRowIndex);
+    if (this.#fragmentRowIndex >= 0) this.#pin(this.#fragmentRowIndex);
   }
 
   /** Applies the checkboxes: hides the unticked kinds of arrows and the unticked servers. */
-  applyFilters(): void {
+  #applyFilters(): void {
     const boxes = [...document.querySelectorAll<HTMLInputElement>('#filters input')];
     const hidden = new Set(boxes.filter((box) => !box.checked).map(({ value }) => value));
-    for (const arrow of this.picture.querySelectorAll<SVGElement>('.arrow')) {
+    for (const arrow of this.#picture.querySelectorAll<SVGElement>('.arrow')) {
       const { kind = '', between = '' } = arrow.dataset;
       const isHidden = [kind, ...between.split(' ')].some((name) => hidden.has(name));
       arrow.style.display = isHidden ? 'none' : '';
     }
-    for (const part of this.picture.querySelectorAll<SVGElement>('[data-uid], [data-lane]')) {
+    for (const part of this.#picture.querySelectorAll<SVGElement>('[data-uid], [data-lane]')) {
       // Shapes name their server in `data-uid`, and texts in `data-lane`.
       const { uid, lane = '' } = part.dataset;
       part.style.display = hidden.has(uid ?? lane) ? 'none' : '';
@@ -304,12 +368,12 @@ export class DiagramPage {
   }
 
   /** Fills the left column with the selected label: elapsed time, time of day or row number. */
-  fillLeftColumn(): void {
+  #fillLeftColumn(): void {
     const choice = document.querySelector<HTMLSelectElement>('#column')?.value ?? '';
-    for (const [index, text] of this.picture.querySelectorAll('.time').entries()) {
-      const row = this.data.rows[index];
+    for (const [index, text] of this.#picture.querySelectorAll('.time').entries()) {
+      const row = this.#data.rows[index];
       if (row === undefined) return;
-      if (choice === 'number') text.textContent = `${row.number + this.rowsBefore}`;
+      if (choice === 'number') text.textContent = `${row.number + this.#rowsBefore}`;
       else if (choice !== 'clock') text.textContent = row.short ?? '';
       else text.textContent = row.words === '' ? '' : row.clock;
     }
@@ -328,29 +392,32 @@ export class DiagramPage {
       if (!hasModifier(event)) this.#keys[event.key]?.();
     });
     // Keyboard users who have focused the rows with Tab can move with the arrow keys.
-    this.picture.parentElement?.addEventListener('keydown', (event) => {
+    this.#picture.parentElement?.addEventListener('keydown', (event) => {
       const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
       if (step === undefined || hasModifier(event)) return;
       event.preventDefault();
-      this.#selectRow(this.selectedIndex + step);
+      this.#selectRow(this.#selectedIndex + step);
     });
   }
 
   #listenToMouse(): void {
-    const rowOf = (y: number) => this.rowAt(y - this.picture.getBoundingClientRect().top);
-    this.picture.addEventListener('mousemove', ({ clientY }) => {
+    const rowOf = (y: number) => this.#rowAt(y - this.#pictureTop);
+    this.#picture.addEventListener('mousemove', ({ clientY }) => {
       this.#mouseY = clientY;
-      if (!this.#isPinned) this.moveCursorTo(rowOf(clientY));
+      if (!this.#isPinned) this.#moveCursorTo(rowOf(clientY));
     });
-    this.picture.addEventListener('click', (event) => {
+    this.#picture.addEventListener('click', (event) => {
       event.preventDefault();
       this.#selectRow(rowOf(event.clientY));
     });
     // While scrolling, select the row under the mouse, or else the first visible row.
     addEventListener('scroll', () => {
-      if (!this.#isStatic || this.#isPinned) return;
-      const visibleTop = this.laneHeaders.getBoundingClientRect().bottom + this.#scrollMarginPx;
-      this.moveCursorTo(rowOf(this.#mouseY ?? visibleTop));
+      if (scrollY === this.#ownScrollY) return;
+      this.#ownScrollY = -1;
+      this.#setFollowing(this.#isAtEnd);
+      if (this.#isPinned) return;
+      const visibleTop = this.#laneHeaders.getBoundingClientRect().bottom + this.#scrollMarginPx;
+      this.#moveCursorTo(rowOf(this.#mouseY ?? visibleTop));
     });
     for (const box of this.#scrollers) {
       const follow = () => {
@@ -368,16 +435,21 @@ export class DiagramPage {
       const jump = () => (isMark ? this.#jumpToMark(to) : this.#jumpToViolation(Number(to)));
       button.addEventListener('click', jump);
     }
-    this.byId('filters').addEventListener('change', () => this.applyFilters());
+    this.byId('newest').addEventListener('click', (event) => {
+      event.preventDefault();
+      this.#unpin();
+      this.#follow();
+    });
+    this.byId('filters').addEventListener('change', () => this.#applyFilters());
     document.addEventListener('change', ({ target }) => {
-      if ((target as Element).id === 'column') this.fillLeftColumn();
+      if ((target as Element).id === 'column') this.#fillLeftColumn();
     });
     this.byId('collapse').addEventListener('click', () => this.#togglePanel());
   }
 
   /** On a narrow screen, scrolls horizontally so that the lanes are visible. */
-  scrollToLanes(): void {
-    const lane = this.laneHeaders.querySelector('rect')?.getBoundingClientRect();
+  #scrollToLanes(): void {
+    const lane = this.#laneHeaders.querySelector('rect')?.getBoundingClientRect();
     if (innerWidth >= this.#narrowScreenPx || lane === undefined) return;
     for (const box of this.#scrollers) box.scrollLeft += lane.left - innerWidth / 3;
   }

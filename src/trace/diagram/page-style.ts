@@ -22,9 +22,9 @@ svg { display: block; }
 .collapsed #details, [hidden], aside p:empty { display: none !important; }
 #notes, #errors { white-space: pre-line; overflow-wrap: anywhere; }
 #errors, #connection { color: var(--trouble); font-weight: bold; overflow-wrap: anywhere; }
-#newest { position: fixed; left: 16px; bottom: 16px; z-index: 3; padding: 4px 12px;
-  background: var(--ink); color: var(--background); border-radius: 14px; text-decoration: none; }
-#legend { position: sticky; bottom: 0; background: var(--background); }
+#newest { display: inline-block; padding: 2px 12px; background: var(--ink);
+  color: var(--background); border-radius: 14px; text-decoration: none; }
+#legend { margin-bottom: 8px; }
 .scroll-x.lane-headers { position: sticky; top: 0; z-index: 1; background: var(--background); }
 #rows { cursor: crosshair; }
 :focus-visible { outline: 3px solid var(--hue0); outline-offset: -3px; }
@@ -47,12 +47,13 @@ button { font: inherit; color: inherit; background: none; border: 1px solid var(
 #jumps button { margin-bottom: 4px; }
 kbd { font: inherit; border: 1px solid var(--guide); border-radius: 3px; padding: 0 4px; }
 #current-row { font-weight: bold; margin-top: 8px; overflow-wrap: anywhere; }
-#servers { display: grid; grid-template-columns: repeat(auto-fill, minmax(220px, 1fr)); gap: 8px; }
+#servers { display: grid; grid-template-columns: repeat(auto-fit, minmax(165px, 1fr)); gap: 6px;
+  font-size: 12px; line-height: 1.25; }
 .server { border: 1px solid var(--guide); border-radius: 6px; padding: 4px 8px; }
 .server.acting { border-color: var(--ink); }
 .server h2 { font-size: 13px; margin: 0; display: flex; gap: 8px; align-items: center; }
 .tag { display: inline-block; min-width: 20px; text-align: center; border-radius: 4px; }
-dl { display: grid; grid-template-columns: 68px 1fr; margin: 2px 0 0; }
+dl { display: grid; grid-template-columns: 64px 1fr; margin: 2px 0 0; }
 dd { margin: 0; overflow-wrap: anywhere; }
 @media (max-width: ${pictureWidth + 260}px) {
   main { display: block; padding-bottom: 42vh; }

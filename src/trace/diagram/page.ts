@@ -125,7 +125,6 @@ function renderDocument(layout: Layout, theme: ThemeName | null, messages: PageM
     drawPicture(layout, rowsBefore),
     `<aside><div id="panel">\n${renderPanel(layout, messages)}\n</div></aside>`,
     '</main>',
-    ...(isLive ? ['<a id="newest" href="#newest" hidden>to the newest row</a>'] : []),
     `<script type="application/json" id="data">${dataJson}</script>`,
     `<script type="module">${PAGE_SCRIPT}${isLive ? LIVE_SCRIPT : ''}</script>`,
     '</body>',
@@ -138,7 +137,7 @@ function pageTitle(diagram: Diagram): string {
 }
 
 /** Returns the CSS colour variables. If `theme` is null, they follow the browser's scheme. */
-export function renderColourVariables(theme: ThemeName | null): string {
+function renderColourVariables(theme: ThemeName | null): string {
   const colours = (name: ThemeName) =>
     `:root { color-scheme: ${name}; ${declareVariables(THEMES[name])} }`;
   if (theme !== null) return colours(theme);
@@ -163,7 +162,7 @@ function drawPicture(layout: Layout, rowsBefore: number): string {
 }
 
 /** Wraps each part of the picture in a container that scrolls horizontally if needed. */
-export function wrapPictureParts(top: string, laneHeaders: string, rows: string): string {
+function wrapPictureParts(top: string, laneHeaders: string, rows: string): string {
   return [
     '<div id="picture">',
     `<div class="scroll-x">${top}</div>`,
@@ -183,7 +182,7 @@ function svgElement(id: string, width: number, part: SvgPart): string {
 }
 
 /** The width of the legend in the side panel. */
-export const LEGEND_PX = 290;
+const LEGEND_PX = 290;
 
 /**
  * Renders the side panel. Every element is always present, and empty ones are hidden. Elements
@@ -207,10 +206,10 @@ function renderPanel(layout: Layout, { notes = '', errors = '', notice }: PageMe
 <p id="current-row" aria-live="polite" data-no-patch></p>
 <p id="jumps"><button type="button" data-jump="chosen">next chosen value <kbd>c</kbd></button>
 <button type="button" data-jump="fault">next fault <kbd>f</kbd></button>
-<button type="button" data-jump="instance">next instance <kbd>i</kbd></button></p>
+<button type="button" data-jump="instance">next instance <kbd>i</kbd></button>
+<a id="newest" href="#newest" hidden data-no-patch>to the newest row</a></p>
+<p id="jump-status" role="status" data-no-patch></p>
 <div id="details">
-<p class="help"><kbd>j</kbd> / <kbd>k</kbd>: next / previous row. Hover over a row to inspect it, \
-click to pin it, <kbd>Esc</kbd> to unpin.</p>
 <p id="notes" role="status">${escapeLines(notes)}</p>
 <p class="notice">${clocksDifferMs > 0 ? skewNotice : ''}</p>
 <p class="notice" id="notice">${escapeXml(notice)}</p>
@@ -218,10 +217,12 @@ click to pin it, <kbd>Esc</kbd> to unpin.</p>
 <button type="button" data-jump="1">next <kbd>n</kbd></button>
 <button type="button" data-jump="-1">previous <kbd>p</kbd></button>
 <p id="violation"></p></div>
-${renderColumnSelector(diagram)}
-<p id="filters">${renderFilterCheckboxes(uids)}</p>
 <div id="servers">${cards.join('')}</div>
 ${svgElement('legend', LEGEND_PX, drawLegend({ ...layout, width: LEGEND_PX }, PALETTE))}
+<p class="help"><kbd>j</kbd> / <kbd>k</kbd>: next / previous row. Hover over a row to inspect it, \
+click to pin it, <kbd>Esc</kbd> to unpin.</p>
+${renderColumnSelector(diagram)}
+<p id="filters">${renderFilterCheckboxes(uids)}</p>
 </div>`;
 }
 
@@ -230,7 +231,7 @@ function escapeLines(text: string): string {
 }
 
 /** Renders the selector for the left column. A simulated run offers no time of day. */
-export function renderColumnSelector({ startMs }: Pick<Diagram, 'startMs'>): string {
+function renderColumnSelector({ startMs }: Pick<Diagram, 'startMs'>): string {
   const options = [
     '<option value="elapsed">time since the first event</option>',
     formatTimeOfDay(startMs) === '' ? '' : '<option value="clock">time of day (UTC)</option>',
@@ -240,7 +241,7 @@ export function renderColumnSelector({ startMs }: Pick<Diagram, 'startMs'>): str
 }
 
 /** Renders the checkboxes that show or hide kinds of arrows and servers. */
-export function renderFilterCheckboxes(uids: readonly Uid[]): string {
+function renderFilterCheckboxes(uids: readonly Uid[]): string {
   return `show ${[...ARROW_KINDS, ...uids].map(renderCheckbox).join(' ')}`;
 }
 
@@ -254,7 +255,7 @@ function renderCheckbox(name: string): string {
 const FIELDS = ['instance', 'round', 'promised', 'accepted', 'value', 'queue', 'lease'] as const;
 
 /** Renders a server's card in the panel, with empty fields for the script to fill. */
-export function renderServerCard(uid: Uid, index: number): string {
+function renderServerCard(uid: Uid, index: number): string {
   const colours = `background: var(--hue${index}); color: var(--onHue${index})`;
   const rows = FIELDS.map((field) => `<dt>${field}</dt><dd data-field="${field}"></dd>`);
   return (
@@ -360,7 +361,7 @@ function describeRole(view: ServerView): string {
 }
 
 /** Serializes JSON that is safe inside a `<script>` element. */
-export function toScriptSafeJson(value: unknown): string {
+function toScriptSafeJson(value: unknown): string {
   return JSON.stringify(value).replaceAll('<', '\\u003c');
 }
 

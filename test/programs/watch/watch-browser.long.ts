@@ -120,9 +120,16 @@ suite('The live page in a browser', { skip }, () => {
     await live.page.keyboard.press('Escape');
     await live.addEvents(events.slice(300, 400));
     assert.match(await live.text('#current-row'), new RegExp(`^row ${live.rows} `));
-    await live.page.click('#rows', { position: { x: 100, y: 100 } });
-    await live.page.click('#newest');
+    await live.page.mouse.click(300, 400); // without scrolling away from the end
+    const readView = async () => [
+      await live.text('#current-row'),
+      await live.page.evaluate('scrollY'),
+    ];
+    const view = await readView();
     await live.addEvents(events.slice(400, 500));
+    assert.deepEqual(await readView(), view, 'a click stops the following');
+    await live.page.click('#newest');
+    await live.addEvents(events.slice(500, 600));
     assert.match(await live.text('#current-row'), new RegExp(`^row ${live.rows} `));
   });
 

@@ -255,6 +255,38 @@ suite('A diagram in a browser', { skip }, () => {
     assert.ok(box !== null && box.x >= 0 && box.x + box.width <= viewport.width);
   });
 
+  test('takes a stop for a fault, and says so if there is no fault', async (t) => {
+    const run = new TraceBuilder().startAll();
+    const page = await openDiagram(t, buildDiagram(run.events));
+    await page.click('[data-jump="fault"]');
+    assert.equal(await page.innerText('#jump-status'), 'The picture shows no fault.');
+    await loadHtml(
+      t,
+      page,
+      renderDiagramPage(buildDiagram(run.record('B', { event: 'stop' }).events)),
+    );
+    await page.click('[data-jump="fault"]');
+    await assertCursorAt(page, /B: shuts down cleanly/);
+  });
+
+  test('shows the whole card of each of three or five servers at 1280×800', async (t) => {
+    for (const story of ['02-duel', '82-two-wrong-of-five']) {
+      const page = await openDiagram(t, story, {
+        hash: '#12',
+        viewport: { width: 1_280, height: 800 },
+      });
+      const cut = await page.evaluate(() =>
+        [...document.querySelectorAll('.server')].flatMap((card) => {
+          const { left, bottom } = card.getBoundingClientRect();
+          return card.contains(document.elementFromPoint(left + 20, bottom - 3))
+            ? []
+            : card.textContent;
+        }),
+      );
+      assert.deepEqual(cut, [], story);
+    }
+  });
+
   test('hides the arrow types and servers that are unchecked in its filters', async (t) => {
     const page = await openDiagram(t, '02-duel');
     const countVisibleArrows = () => page.locator('#rows .arrow:visible').count();
