@@ -59,6 +59,21 @@ for (const [name, label, bindings] of BINDING) {
     assert.ok(new Set(adopted.map(({ note }) => note)).size > 1);
   });
 
+  test(`in the game ${name}, if ${label}, a failure gives away no later slot`, () => {
+    for (const { grid } of screensFrom(start).filter(({ state }) => state === 'failed')) {
+      const results = grid.rows.filter(({ isServer }) => !isServer);
+      const later = results.flatMap(({ cells }) => cells.slice(grid.currentColumn + 1));
+      assert.deepEqual(
+        later.flatMap(({ values }) => values),
+        [],
+      );
+      const earlier = results.flatMap(({ cells }) => cells.flatMap(({ values }) => values));
+      for (const value of ['kiwi', 'lime'].filter((one) => !earlier.includes(one))) {
+        assert.doesNotMatch(grid.notes.join(), new RegExp(value));
+      }
+    }
+  });
+
   test(`in the game ${name}, if ${label}, one path wins, and all show the same past`, () => {
     const [end, ...others] = screensFrom(start).filter(({ state }) => state === 'passed');
     assert.ok(end !== undefined && others.length === 0);
