@@ -115,6 +115,10 @@ export function sendNotFound(response: ServerResponse, url: string): void {
 <html lang="en">
 <meta name="viewport" content="width=device-width">
 <title>Page not found</title>
+<style>
+:root { color-scheme: light dark; font: 1rem/1.5 system-ui, sans-serif; }
+body { max-width: 36rem; margin: 20vh auto 0; padding: 0 1.5rem; }
+</style>
 <h1>Page not found</h1>
 <p>There is no such page. <a href="./${root}">Go to the first page</a>.</p>
 </html>

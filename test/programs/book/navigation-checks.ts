@@ -50,6 +50,8 @@ export function testNavigation(open: Open, fileUrl: UrlOf): void {
     for (const [query, expected] of [
       ['disk lost', /^Replace a disk/],
       ['disk failure', /^Replace a disk/],
+      ['my disk died', /^Replace a disk/],
+      ['our disk failed', /^Replace a disk/],
       ['recover disk', /^Replace a disk/],
       ['laese', /lease/i],
       ['fsnyc', /fsync/],

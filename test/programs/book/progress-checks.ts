@@ -56,6 +56,26 @@ export function testProgress(open: Open, fileUrl: UrlOf): void {
     }
   });
 
+  test('"Invent it" keeps its step, and gets its tick only once it is played', async (t) => {
+    const chapter = fileUrl(`${TUTORIAL}/invent-it.html`);
+    const page = await open(t, `${chapter}#sixth-attempt`); // a bookmark of 2.0
+    await page.frameLocator('iframe').locator('#steps .main').click();
+    await page.waitForURL(/#invent=tour\/(?!start)/);
+    const { hash } = new URL(page.url());
+    await page.locator('a[rel=next]').scrollIntoViewIfNeeded();
+    await page.goto(fileUrl('index.html'));
+    assert.equal(await page.getAttribute('.bookmark', 'href'), `${TUTORIAL}/invent-it.html`);
+    assert.equal(await page.locator('.finished').count(), 0);
+    await page.click('.bookmark');
+    await page.waitForURL(chapter + hash);
+    await page.keyboard.press('/');
+    await page.fill('#book-query', '"Two customers want the last seat"');
+    await page.click('#book-results a[href*=invent-it]');
+    await page.waitForURL((url) => url.search !== '' && url.hash === hash);
+    await page.evaluate(`location.hash = 'invent=tour/end'`);
+    await page.waitForSelector('#book-navigation [aria-current] .finished');
+  });
+
   test('without storage, the front page offers the first chapter', async (t) => {
     const page = await open(t, fileUrl(`${TUTORIAL}/algorithm.html`));
     await page.addInitScript(`Object.defineProperty(window, 'localStorage', {
@@ -67,11 +87,12 @@ export function testProgress(open: Open, fileUrl: UrlOf): void {
 }
 
 export function testSavedAnswers(open: Open, fileUrl: UrlOf): void {
-  test('a reloaded exercise keeps its answer, and no other exercise takes it', async (t) => {
+  test('a reload keeps the reader’s own problem, and each exercise’s own answer', async (t) => {
     const page = await open(t, fileUrl(`${TUTORIAL}/test-yourself.html`));
     await page.locator('#disks-1').getByRole('button', { name: 'Impossible' }).click();
+    await page.fill('.own-problem textarea', '2.A x\n2.A x\nnone');
     await page.reload();
-    await page.waitForSelector('.own-problem .game');
+    await page.waitForSelector('.own-problem .heading:has-text("Surely")');
     const answered = page.locator('.game:is([data-state=passed], [data-state=failed])');
     assert.equal(await answered.count(), 1);
     assert.equal(await page.getAttribute('#disks-1 .game', 'data-state'), 'passed');

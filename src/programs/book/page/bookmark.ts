@@ -20,17 +20,24 @@ export function setUpBookmark(): void {
   const isContinued = readStorage(PLACE_KEY).startsWith(page);
   const isLookUp = !isContinued && isFinished(chapter) && location.hash !== '';
   if (!isLookUp) rememberPlaceIn(page);
-  finishAtEnd(chapter);
+  // The chapter "Invent it" is finished by playing it.
+  if (document.querySelector('iframe.invent-it') === null) finishAtEnd();
 }
 
 /** A chapter is finished once the link to the next one has been on the screen. */
-function finishAtEnd(chapter: HTMLElement): void {
+function finishAtEnd(): void {
   const observer = new IntersectionObserver((entries) => {
-    if (isFinished(chapter) || !entries.some(({ isIntersecting }) => isIntersecting)) return;
-    writeStorage(FINISHED_KEY, `${readStorage(FINISHED_KEY)} ${fileNameOf(chapter)}`);
-    markFinished();
+    if (entries.some(({ isIntersecting }) => isIntersecting)) finishChapter();
   });
   for (const end of selectAll('.neighbours')) observer.observe(end);
+}
+
+/** Gives the open chapter its tick. */
+export function finishChapter(): void {
+  const [chapter] = selectAll(`${CHAPTER_LINKS}[aria-current]`);
+  if (chapter === undefined || isFinished(chapter)) return;
+  writeStorage(FINISHED_KEY, `${readStorage(FINISHED_KEY)} ${fileNameOf(chapter)}`);
+  markFinished();
 }
 
 function isFinished(chapter: HTMLElement): boolean {

@@ -35,9 +35,11 @@ export function setUpNavigation(): void {
   markSectionWhileScrolling(selectAll('a[href^="#"]', navigation));
 }
 
-/** Whether the reader has reached a heading: it is in the top third of the window, or above. */
+/** Whether a heading is shown, and is in the top third of the window or above it. */
 export function isReached(heading: Element | null): boolean {
-  return heading !== null && heading.getBoundingClientRect().top < innerHeight / 3;
+  return (
+    heading?.checkVisibility() === true && heading.getBoundingClientRect().top < innerHeight / 3
+  );
 }
 
 function markSectionWhileScrolling(links: readonly HTMLElement[]): void {

@@ -1,11 +1,16 @@
 /// <reference lib="dom" />
 /** Makes the problems of "Test yourself" playable, and adds the form for the reader's own. */
+
+import { readStorage, writeStorage } from '../../../learn/playground/ui/storage.ts';
 import type { Practice } from '../../../learn/practice/practice.ts';
 import type { Evidence } from '../../../learn/practice/screen.ts';
 import { h, selectAll } from './dom.ts';
 import { drawGame } from './game.ts';
 import { drawGrid } from './grid-view.ts';
 import { loadPractice } from './load-data.ts';
+
+/** The `localStorage` key for the text of the reader's own problem. */
+const OWN_PROBLEM_KEY = 'paxos-book-own-problem';
 
 /** If the script cannot be loaded, the problems stay questions with folded answers. */
 export async function startPractice(): Promise<void> {
@@ -33,7 +38,8 @@ function drawProblem(block: HTMLElement, name: string, { poseProblem }: Practice
 
 function drawForm(example: string, { answerOwnProblem }: Practice): HTMLElement {
   const verbatim = { spellcheck: 'false', autocapitalize: 'off', autocorrect: 'off' };
-  const input = h('textarea', { rows: 5, ...verbatim }, example) as HTMLTextAreaElement;
+  const saved = readStorage(OWN_PROBLEM_KEY);
+  const input = h('textarea', { rows: 5, ...verbatim }, saved || example) as HTMLTextAreaElement;
   const words = h('div', { role: 'status' });
   const below = h('div.evidence');
   const onclick = () => {
@@ -43,9 +49,11 @@ function drawForm(example: string, { answerOwnProblem }: Practice): HTMLElement 
     below.replaceChildren(...drawEvidence(reading === null ? [] : [reading, ...evidence]));
   };
   input.addEventListener('input', () => {
+    writeStorage(OWN_PROBLEM_KEY, input.value);
     input.removeAttribute('aria-invalid');
     for (const outdated of [words, below]) outdated.replaceChildren();
   });
+  if (saved !== '' && answerOwnProblem(saved).reading !== null) onclick();
   const question = h(
     'div.question',
     h('label', 'The disks, one acceptor on each line', input),

@@ -16,10 +16,11 @@ const FUZZINESS = 0.25;
 const WORDS_BEFORE_MATCH = 8;
 const SNIPPET_WORDS = 32;
 const QUOTED_PHRASE = /["“„«](.+?)["”“»]/g;
-/** The words that make a query a question. A result need not have them. */
+/** The words that make a query a question or a complaint. A result need not have them. */
 const STOP_WORDS = new Set(
   wordsOf(
-    "a an the is are do does doesn't don't can i to of in it what when where which who why how",
+    "a an the is are was has have do does doesn't don't can i my we our your to of in it " +
+      'what when where which who why how',
   ).map(termOf),
 );
 
