@@ -98,10 +98,7 @@ suite('npm run play', { concurrency: true }, () => {
     assert.match(secondRun.stdout, / kB \(replaced the earlier file\)$/m);
     const image = '<meta property="og:image" content="https://example.org/a.png?b=1&amp;c=&quot;">';
     assert.ok(readFileSync(file, 'utf8').includes(image));
-    assert.match(
-      readFileSync(file, 'utf8'),
-      /^<body data-mode="invent" data-book="https:\/\/b.org\/m">$/m,
-    );
+    assert.match(readFileSync(file, 'utf8'), /^<body data-book="https:\/\/b.org\/m">$/m);
     assert.equal((await run(PLAY, '--picture', 'a.png')).code, 2);
     const unwritablePath = join(file, 'below');
     const failed = await run(PLAY, '--output', unwritablePath);

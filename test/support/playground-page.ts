@@ -26,22 +26,20 @@ export interface PageOptions extends NonNullable<Parameters<typeof openPage>[1]>
   readonly prepare?: (page: Page) => unknown;
 }
 
-/** Opens the page from a file, like a saved copy. Any error or console output fails the test. */
+/** Opens the page from a file, without animations. Any error or console output fails the test. */
 export async function openPlayground(
   t: TestContext,
   { hash = '#free', prepare = () => {}, ...options }: PageOptions = {},
 ): Promise<{ readonly page: Page; readonly text: string }> {
   await buildPageOnce();
-  const page = await openPage(t, options);
+  const page = await openPage(t, { reducedMotion: 'reduce', ...options });
   const errors: string[] = [];
   page.on('pageerror', ({ message }) => errors.push(message));
   page.on('console', (message) => errors.push(message.text()));
   t.after(() => assert.deepEqual(errors, []));
   await prepare(page);
   await page.goto(`${pathToFileURL(PAGE_FILE)}${hash}`);
-  await page.waitForSelector('.invariants, #lesson-text h2, #invent-verdict h3');
-  // Expand all `<details>` elements, so that tests can reach their contents.
-  await page.evaluate('for (const fold of document.querySelectorAll("details")) fold.open = true');
+  await page.waitForSelector('#steps .main');
   return { page, text: readFileSync(PAGE_FILE, 'utf8') };
 }
 
@@ -54,55 +52,22 @@ export function count(page: Page, selector: string): Promise<number> {
   return page.locator(selector).count();
 }
 
-/** Gives each time slice of a replay the same number of commands, whatever the machine's speed. */
-export async function fakeReplayClock(page: Page): Promise<void> {
-  await page.evaluate('{ let nowMs = 0; performance.now = () => (nowMs += 0.1); } null');
-}
-
-/** Waits until no replay is running. An undo can start one, and so can a command after it. */
-export function waitForReplay(page: Page): Promise<void> {
-  return page.locator('#notice', { hasText: 'replaying:' }).waitFor({ state: 'detached' });
-}
-
-/**
- * Records an element's texts, which may disappear before a test can read them. Returns a function
- * that reads those shown since its last call, one on each line.
- */
-export async function recordTexts(page: Page, selector: string): Promise<() => Promise<string>> {
-  const recording = await page.evaluateHandle((selector) => {
-    const texts: string[] = [];
-    // Unlike a MutationObserver, a timer sees nothing while the page is frozen.
-    setInterval(() => {
-      const text = document.querySelector(selector)?.textContent;
-      if (text) texts.push(text);
-    });
-    return texts;
-  }, selector);
-  return () => recording.evaluate((texts) => texts.splice(0).join('\n'));
-}
-
-/** Returns the current run as story text, from the page's copy dialog. */
-export async function copyStoryFromPage(page: Page): Promise<string> {
-  await page.click(key('copy'));
-  const story = await page.inputValue('dialog textarea');
-  await page.click(key('close'));
-  return story;
-}
-
-/** Sets the dialog's text at once, like a paste. Typing a long text would be slow. */
-export async function fillStoryDialog(page: Page, story: string): Promise<void> {
-  const text = page.locator('dialog textarea');
-  await text.evaluate((element, value) => {
-    (element as unknown as { value: string }).value = value;
-  }, story);
-  await text.dispatchEvent('input');
-}
-
-/** Pastes a story, and plays it. */
-export async function pasteAndPlayStory(page: Page, story: string): Promise<void> {
-  await page.click(key('paste'));
-  await fillStoryDialog(page, story);
-  await page.click(key('play-it'));
+/** Opens another fragment in the same page, and waits until the page has drawn it. */
+export function goTo(page: Page, fragment: string): Promise<void> {
+  return page.evaluate(
+    (fragment) =>
+      new Promise<void>((resolve) => {
+        const observer = new MutationObserver(() => {
+          // Slow work draws its progress first.
+          if (/^playing: /.test(document.querySelector('.notice')?.textContent ?? '')) return;
+          observer.disconnect();
+          resolve();
+        });
+        observer.observe(document.getElementById('text') as Node, { childList: true });
+        location.hash = fragment;
+      }),
+    fragment,
+  );
 }
 
 /** Returns the accessibility violations that axe-core finds on the page. */

@@ -6,7 +6,6 @@ import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { copyProject } from '../../programs/book/project-copy.ts';
 import { closeBrowser, openBrowser, openPage, skip } from '../../support/browser.ts';
-import { count } from '../../support/playground-page.ts';
 import { Program, temporaryDirectory } from '../../support/processes.ts';
 
 const EDIT = `
@@ -33,10 +32,10 @@ test('if an acceptor throws, a lesson says so at that step, and the rest works',
     await page.goto(`${pathToFileURL(file)}#${fragment}`);
     await page.waitForSelector(selector);
   };
-  await open('lesson=first-round:1', '#lesson-text h2');
-  assert.equal(await count(page, '#lesson-text .notice'), 0);
-  await open('lesson=first-round:99', '#lesson-text .follow-up');
-  assert.match(await page.innerText('#lesson-text'), /no longer fits the edited code/);
-  await open('free', '.invariants');
+  await open('lesson=first-round:1', '#text h2');
+  assert.equal(await page.textContent('.notice'), '');
+  await open('lesson=first-round:99', '.follow-up');
+  assert.match(await page.innerText('.notice'), /no longer fits the edited code/);
+  await open('free', '#log');
   assert.deepEqual(errors, []);
 });

@@ -136,6 +136,10 @@ suite('The layout of the cluster view in the playground', () => {
             messageCount,
           );
           assertNoOverlap([...cards, ...labels], layout);
+          assert.ok(
+            layout.height <= Math.max(stage.height, 85 * servers + 40),
+            `${layout.height} px`,
+          );
           if (plan.messages === 'tray') continue; // the tray lists the messages
           // Each message is shown, counted in its pile, or counted among the others.
           const inStacks = layout.stacks.flatMap(({ shown, rest }) => [...shown, ...rest]);

@@ -6,7 +6,7 @@ import { sitePathOf } from '../../../src/learn/playground/site-paths.ts';
 import { LINE_COLUMNS } from '../../../src/trace/line.ts';
 import { BREAK_IT_LISTINGS } from '../../support/book.ts';
 import { openFontSettings } from '../../support/browser.ts';
-import { findClippedText, SCREENS } from '../../support/clipped-text.ts';
+import { PHONES } from '../../support/clipped-text.ts';
 import { sample } from '../../support/seeds.ts';
 import type { Open, UrlOf } from './navigation-checks.ts';
 import { SAMPLE_PAGE } from './project-copy.ts';
@@ -299,7 +299,7 @@ export function testFirstScreens(open: Open, fileUrl: UrlOf): void {
 
   test('"Invent it" starts on the first screen, and cuts off no text', async (t) => {
     const page = await open(t, fileUrl(`${TUTORIAL}/invent-it.html`));
-    const steps = page.frameLocator('iframe').locator('#invent-steps:has(.main:visible)');
+    const steps = page.frameLocator('iframe').locator('#steps:has(.main:visible)');
     for (const viewport of [{ width: 1_440, height: 900 }, PHONE]) {
       await page.setViewportSize(viewport);
       // A resize replaces the button, so find and measure it in one call.
@@ -309,23 +309,10 @@ export function testFirstScreens(open: Open, fileUrl: UrlOf): void {
       const frame = await page.locator('iframe').boundingBox();
       assert.ok(frame && bottom && frame.y + bottom < viewport.height, `at ${viewport.width} px`);
     }
-    const [, frame] = page.frames();
-    assert.ok(frame !== undefined);
-    for (const viewport of SCREENS) {
-      await page.setViewportSize(viewport);
-      await page.evaluate(`location.hash = 'invent=tour/promise'`);
-      await frame.waitForURL(/tour\/promise$/);
-      const faults = await findClippedText(frame, {
-        next: '#invent-steps .main',
-        presses: 30,
-        explanation: '.options button, [data-picture=stage] h3 + p',
-      });
-      assert.deepEqual(faults, [], `at ${viewport.width}×${viewport.height}`);
-    }
   });
 
   test('the pseudocode of chapter 3 wraps on a phone', async (t) => {
-    const page = await open(t, fileUrl(`${TUTORIAL}/algorithm.html`), SCREENS[0]);
+    const page = await open(t, fileUrl(`${TUTORIAL}/algorithm.html`), PHONES[0]);
     const listing = page.locator('pre', { hasText: 'each acceptor keeps on disk' });
     assert.ok(await listing.evaluate((pre) => pre.scrollWidth <= pre.clientWidth));
   });

@@ -27,12 +27,13 @@ export function cardView(
   handlers: Props | undefined,
 ): HTMLElement {
   const { uid, condition, role, membership, headline, chain, votes, notes, leaseLeft } = server;
+  const marks = [...(server.marks ?? []), ...(isInBothQuorums ? ['shared'] : [])];
   const groupProps: Props =
     handlers === undefined ? { role: 'group', 'aria-label': `server ${uid}` } : {};
   return buttonOrDiv(
     handlers,
     {
-      class: `server ${condition} ${role} ${membership}${isInBothQuorums ? ' shared' : ''}`,
+      class: ['server', condition, role, membership, ...marks].join(' '),
       'data-server': uid,
       'data-key': `server ${uid}`,
       ...groupProps,

@@ -63,8 +63,6 @@ const MARGIN_PX = 5;
 /** What `placeBeside` needs above and below a box. */
 const CLEARANCE_PX = 10;
 const GROWTH_PX = 2;
-/** No height separates two cards in one row if the stage is too narrow for them. */
-const MAX_GROWTH_PX = 1_000;
 const CALM_MESSAGE_HEIGHT_PX = 38;
 const CALM_MARKER_PX = 12;
 const MAX_MARKERS = 12;
@@ -119,10 +117,7 @@ export function layOutScene(scene: Scene, plan: Plan, measures: Measures): Scene
     const size = { width: room.width, height };
     const cards = placeCards(scene, plan, measures, size);
     const boxes = [...cards.values()];
-    const isCrowded = boxes.some((a, index) =>
-      boxes.slice(0, index).some((b) => isNear(a, b, gaps)),
-    );
-    if (isCrowded && height < room.height + MAX_GROWTH_PX) continue;
+    if (boxes.some((a) => boxes.some((b) => needsMoreHeight(a, b, gaps)))) continue;
     const occupied = [...boxes];
     const place: Place = (from, to, { width, height }, isOptional = true) => {
       const box = placeBeside({ from: from ?? '', to, width, height }, cards, occupied, size);
@@ -176,8 +171,10 @@ function placeCards(
   );
 }
 
-function isNear(a: Box, b: Box, gaps: Size): boolean {
+/** Whether two cards are too near. In one row, it is their width that keeps them apart. */
+function needsMoreHeight(a: Box, b: Box, gaps: Size): boolean {
   return (
+    a.y !== b.y &&
     Math.abs(a.x - b.x) < (a.width + b.width) / 2 + gaps.width &&
     Math.abs(a.y - b.y) < (a.height + b.height) / 2 + gaps.height
   );

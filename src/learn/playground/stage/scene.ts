@@ -64,6 +64,8 @@ export interface SceneServer {
   readonly notes: readonly string[];
   /** The remaining fraction of the server's own lease, from 0 to 1. */
   readonly leaseLeft: number;
+  /** CSS classes with which a page marks the card. */
+  readonly marks?: readonly string[];
 }
 
 /** A message in flight. */

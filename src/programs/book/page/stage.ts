@@ -7,7 +7,7 @@ import type { Scene, SceneServer } from '../../../learn/playground/stage/scene.t
 import { drawStage } from '../../../learn/playground/stage/stage-view.ts';
 import type { HarmedServer } from '../../../simulator/stories/consequence.ts';
 import type { Picture, RecordedScene } from '../stories/results.ts';
-import { h, selectAll } from './dom.ts';
+import { h } from './dom.ts';
 
 /** More servers need smaller cards. */
 const MAX_SERVERS_WITH_LARGE_CARDS = 3;
@@ -40,7 +40,6 @@ export class Stage {
   readonly #picture = h('div.frame');
   readonly #animator = new MessageAnimator(this.#picture);
   #scene: Scene | null = null;
-  #marks: Marks = { harmed: [] };
 
   constructor() {
     const root = this.element.attachShadow({ mode: 'open' });
@@ -68,6 +67,7 @@ export class Stage {
           ...server,
           ...(isMaster && { headline: 'is master' }),
           ...(harm && showHarm(server, harm)),
+          marks: [...(marks.uid === server.uid ? ['current'] : []), ...(harm ? ['harmed'] : [])],
         };
       }),
       owners: new Map(recorded.owners),
@@ -76,7 +76,6 @@ export class Stage {
       quorumLabel: '', // the text may not have introduced quorums yet
       alarm: null, // the verdict below the stage says what has gone wrong
     };
-    this.#marks = marks;
     this.#draw();
     this.#animator.animateSend();
   }
@@ -84,10 +83,5 @@ export class Stage {
   #draw(): void {
     if (this.#scene === null || this.element.clientWidth === 0) return;
     drawStage(this.#picture, this.#scene);
-    for (const { classList, dataset } of selectAll('[data-server]', this.#picture)) {
-      const isThis = ({ uid }: Pick<Marks, 'uid'>) => uid === dataset['server'];
-      classList.toggle('current', isThis(this.#marks));
-      classList.toggle('harmed', this.#marks.harmed.some(isThis));
-    }
   }
 }
