@@ -5,6 +5,7 @@
  * The seed is fixed, so that a failure can be repeated. To search further:
  * run this file with `PROPERTY_SEED=2 PROPERTY_SCALE=20` in the environment.
  */
+
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +18,7 @@ import { parseClusterText } from '../../src/io/cluster-file.ts';
 import { JsonStateFile, parseStateFile } from '../../src/io/disk/json-state-file.ts';
 import { readTraces } from '../../src/io/trace-files/read-traces.ts';
 import { parseScript } from '../../src/learn/playground/script.ts';
-import { encodeStoryFragment, parseFragment } from '../../src/learn/playground/share.ts';
+import { parseFragment } from '../../src/learn/playground/share.ts';
 import type { Message } from '../../src/messages.ts';
 import {
   escapeStoryLine,
@@ -50,6 +51,7 @@ import {
   withDamagedField,
   withTypo,
 } from '../support/generators.ts';
+import { encodeStoryFragment } from '../support/playground-state.ts';
 import { temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
 

@@ -1,6 +1,7 @@
 /** Opens the playground's state without a browser. */
 import { readFileSync } from 'node:fs';
 import { listFiles } from '../../src/io/cli/list-files.ts';
+import { compressText } from '../../src/learn/playground/compression.ts';
 import { type Catalogue, openRoute, placeOf } from '../../src/learn/playground/places.ts';
 import type { Playground } from '../../src/learn/playground/playground.ts';
 import { encodeContent, parseFragment } from '../../src/learn/playground/share.ts';
@@ -31,4 +32,9 @@ export async function openFragment(fragment: string): Promise<Playground> {
 /** Returns the fragment that the address bar shows. */
 export function fragmentOf(playground: Playground): Promise<string> {
   return encodeContent(placeOf(playground).content);
+}
+
+/** Encodes a story as a `#story=` fragment, without the `#`. */
+export async function encodeStoryFragment(text: string): Promise<string> {
+  return `story=${await compressText(text)}`;
 }

@@ -1,13 +1,13 @@
 /**
- * Prints runs as the playground's Play and Share make them. `record-release.ts` stores them for
+ * Prints runs as the playground's Play makes them, as URLs. `record-release.ts` stores them for
  * `test/stored-data/shared-runs.test.ts`.
  */
 import { Autopilot } from '../../src/learn/playground/autopilot.ts';
 import { formatScript } from '../../src/learn/playground/script.ts';
-import { encodeStoryFragment } from '../../src/learn/playground/share.ts';
 import { StorySession } from '../../src/learn/playground/story-session.ts';
 import { Random } from '../../src/simulator/world/random.ts';
 import { listDecisions } from '../support/decisions-of-run.ts';
+import { encodeStoryFragment } from '../support/playground-state.ts';
 
 /** The options of each cluster, its number of runs, and the chance that a move submits a value. */
 const KINDS = [

@@ -162,17 +162,16 @@ const COMMAND_SUMMARIES: readonly (readonly [RegExp, string])[] = [
 
 /**
  * Describes the move that consists of the session's steps from `start` up to but not including
- * `end`. Only one command is described: the last `wait`, or else the first command. The move's
- * other commands are of no interest: they wait for timers that have no effect, or deliver the
- * periodic polls by which servers check whether they are behind.
+ * `end`. Only its last command is described, apart from the sync requests that are delivered after
+ * it. Any earlier commands only wait for timers.
  */
 export function summarizeMove(
   { steps, events }: Pick<StorySession, 'steps' | 'events'>,
   start: number,
   end: number,
 ): string {
-  const lastWait = steps.slice(start, end).findLastIndex(({ item }) => /^wait /.test(item.text));
-  const index = start + Math.max(0, lastWait);
+  const isMain = ({ item }: Step) => !/^deliver \S+ sync_request/.test(item.text);
+  const index = start + Math.max(0, steps.slice(start, end).findLastIndex(isMain));
   const step = steps[index];
   if (step === undefined) return '';
   return summarizeStep(step, events.slice(step.firstEvent, steps[index + 1]?.firstEvent));

@@ -1,8 +1,7 @@
 /**
  * Encodes and parses the URL fragments of the playground.
  *
- * - `#story=…`: a whole story, compressed so that 200 commands fit into a URL that any browser or
- *   chat program accepts.
+ * - `#story=…`: a whole story, as the expert view has shared it up to release 2.0.
  * - `#break=…`, `#goal=…`: a cluster with a deliberate bug, or an exercise, in the expert view.
  * - `#at=02-duel`: one of the project's stories. `#at=02-duel:12` plays its first 12 paragraphs and
  *   commands.
@@ -13,7 +12,8 @@
  * - `#lie=…`: a user's run that violates an invariant, presented as a lesson.
  *   `#lie=…:3` advances it by three steps.
  * - `#play`: an idle cluster.
- * - `#run=…`: the user's moves in an exercise, in a story or in free play.
+ * - `#run=…`: the user's moves in an exercise, in a story or in free play. They are compressed,
+ *   so that 200 commands fit into a URL that any browser or chat program accepts.
  * - `#invent=…`: the page "Invent it", where the user designs a consensus protocol. The value is a
  *   tutorial step, or the user's four design choices, such as `yes,always,one,own`.
  *
@@ -62,19 +62,14 @@ const NAME = new RegExp(`^${NAME_PATTERN}$`);
 const NAME_AND_COUNT = new RegExp(`^(${NAME_PATTERN})(?::([0-9]{1,5}))?$`);
 
 /**
- * Encodes a story as a URL fragment without the `#`. To keep the URL short, the text should not
- * include what the servers printed.
+ * Encodes a lesson that replays a run with an invariant violation, as a URL fragment without the
+ * `#`. To keep the URL short, the text should not include what the servers printed.
  */
-export async function encodeStoryFragment(text: string): Promise<string> {
-  return `story=${await compressText(text)}`;
-}
-
-/** Encodes a lesson that replays a run with an invariant violation, like `encodeStoryFragment`. */
 export async function encodeViolationFragment(lesson: string): Promise<string> {
   return `lie=${await compressText(lesson)}`;
 }
 
-/** Encodes the content of a place, like `encodeStoryFragment`. */
+/** Encodes the content of a place as a URL fragment without the `#`. */
 export async function encodeContent(content: Place['content']): Promise<string> {
   if (typeof content === 'string') return content;
   return `run=${await compressText(JSON.stringify(content))}`;

@@ -6,6 +6,7 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { MAX_VALUE_BYTES } from '../../../src/fields.ts';
+import { Autopilot } from '../../../src/learn/playground/autopilot.ts';
 import { DEFAULT_CLUSTER } from '../../../src/learn/playground/cluster-settings.ts';
 import { GOALS } from '../../../src/learn/playground/goals.ts';
 import { checkLesson } from '../../../src/learn/playground/lesson.ts';
@@ -226,6 +227,10 @@ suite('The main button of an exercise', () => {
     }
   });
 
+  test('does not wait for a server that is no member', () => {
+    assert.equal(startExercise('lost-disk').mainButtonLabel, 'Show a hint');
+  });
+
   test('offers to open the expert view if the goal can only be reached there', () => {
     const exercise = startExercise('silent-promise');
     play(exercise, 'go, go, go');
@@ -251,6 +256,13 @@ suite('The text of an exercise', () => {
       exercise.sentence,
       'A asks the others to accept “apple”, but refuses it itself: it has promised 2.B.',
     );
+  });
+
+  test('describes the delivery in a step of automatic play, and not the wait before it', () => {
+    const exercise = openCluster(DEFAULT_CLUSTER);
+    play(exercise, 'ask A');
+    exercise.playAutomatically(new Autopilot(1), false);
+    assert.match(exercise.sentence, /^[BC] promises A/);
   });
 
   test('says that a command has found no message, and not that one was lost', () => {

@@ -17,6 +17,7 @@ import {
   openPasteDialog,
   openStoryDialog,
 } from './expert-dialogs.ts';
+import { selectedFragment } from './header.ts';
 
 const STOP_LABELS: Readonly<Record<StopCondition, string>> = {
   chosen: 'a chosen value',
@@ -107,6 +108,7 @@ export class ExpertTools {
     const app = this.#app;
     const { stopConditions } = app;
     openMenu('more', this.#more.getBoundingClientRect(), [
+      { label: 'Start again', act: () => location.assign(`#${selectedFragment(app.playground)}`) },
       { label: 'Copy as story', act: () => openStoryDialog(app) },
       { label: 'Paste a story', act: () => openPasteDialog(app) },
       { label: 'Keys', key: '?', act: openKeysDialog },

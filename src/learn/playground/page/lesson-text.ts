@@ -62,7 +62,8 @@ export function lessonPromptView(app: Controller, lesson: Lesson, colour: Colour
     }),
   );
   const props = { role: 'group', 'aria-label': asked.text };
-  return h('div.question', props, h('p', colour(asked.text)), ...answers);
+  const note = lesson.answers.has(step) && h('p.note', 'Press the big button to see the answer.');
+  return h('div.question', props, h('p', colour(asked.text)), ...answers, note);
 }
 
 /** Records an answer to the question on the page. Returns false if there is no such answer. */

@@ -68,6 +68,8 @@ export class StepsView {
     if (!playback.isPlaying) {
       label = `${isOver ? nextPage(playground).label : playground.mainButtonLabel} ▶`;
     }
+    const isScripted = lesson !== null || (playground.story !== null && !playground.isOffStory);
+    const backLabel = isScripted ? '◀ Back' : '◀ Undo';
     const canUndo = playground.history.canUndo;
     const canDrop = !playback.isPlaying && playground.nextMessage !== null;
     const uids = session.stage === null ? [] : runningServers(session.stage).map(({ uid }) => uid);
@@ -78,6 +80,7 @@ export class StepsView {
       lesson,
       step,
       label,
+      backLabel,
       canUndo,
       canDrop,
       sample,
@@ -86,7 +89,7 @@ export class StepsView {
       uids.join(),
     ];
     replaceContentIfChanged(container, shown, () => [
-      button(lesson === null ? '◀ Undo' : '◀ Back', 'back', () => app.act((p) => p.undo()), {
+      button(backLabel, 'back', () => app.act((p) => p.undo()), {
         disabled: !canUndo,
         title: 'shortcut: left arrow',
       }),

@@ -59,11 +59,11 @@ export function scrollTextTo(news: Element | null): void {
   updateCue();
 }
 
-/** Returns the text if its end is out of view, or else the whole page if its end is, or null. */
+/** Returns the whole page if its end is out of view, or else the text if its end is, or null. */
 function findScroller(): Element | null {
   const hasMore = ({ scrollHeight, scrollTop, clientHeight }: Element) =>
     scrollHeight - scrollTop - clientHeight > PADDING_PX;
-  return [elementById('text'), document.documentElement].find(hasMore) ?? null;
+  return [document.documentElement, elementById('text')].find(hasMore) ?? null;
 }
 
 function updateCue(): void {
