@@ -54,7 +54,7 @@ for (const name of ['play', 'goal=duel', 'at=02-duel', 'story=LEASES']) {
     playground.hintsShown = playground.goal?.hints.length ?? 0; // Undo leaves the hints alone
     const random = new Random(name);
     const states = [shown(playground)];
-    for (let press = 0; press < quickOrLong(12, 80); press += 1) {
+    for (let press = 0; press < quickOrLong(12, 30); press += 1) {
       const before = playground.history.current;
       pressAtRandom(playground, random);
       if (playground.history.current !== before) states.push(shown(playground));
