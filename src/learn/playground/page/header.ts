@@ -4,6 +4,7 @@ import { GOALS } from '../goals.ts';
 import { lessonSlug } from '../lesson-follow-ups.ts';
 import { openFreePlay } from '../places.ts';
 import type { Playground } from '../playground.ts';
+import { isUrlName } from '../share.ts';
 import { button, themeButton } from '../ui/controls.ts';
 import { h } from '../ui/dom.ts';
 import { bookLinkView } from './book.ts';
@@ -14,8 +15,13 @@ import { readCompleted } from './progress.ts';
 export function selectedFragment({ lesson, goal, story, isExpert }: Playground): string {
   if (lesson !== null) return lesson.fragment;
   if (goal !== null) return `${isExpert ? 'goal' : 'exercise'}=${goal.name}`;
-  if (story !== null) return `at=${story.name}`;
+  if (story !== null) return storyFragment(story.name);
   return isExpert ? 'free' : 'play';
+}
+
+/** The name of a user's file may not fit into a fragment. The empty fragment opens that file. */
+function storyFragment(name: string): string {
+  return isUrlName(name) ? `at=${name}` : '';
 }
 
 export function headerView(app: Controller, share: () => void): Node[] {
@@ -31,7 +37,9 @@ export function headerView(app: Controller, share: () => void): Node[] {
   const goalOptions = GOALS.map(({ name, title, level }) =>
     option(`${isExpert ? 'goal' : 'exercise'}=${name}`, `${'•'.repeat(level)} ${title}`),
   );
-  const storyOptions = stories.map(({ name }) => option(`at=${name}`, formatStoryTitle(name)));
+  const storyOptions = stories.map(({ name }) =>
+    option(storyFragment(name), formatStoryTitle(name)),
+  );
   const onchange = ({ target }: Event) =>
     location.assign(`#${(target as HTMLSelectElement).value}`);
   const completed = readCompleted();
