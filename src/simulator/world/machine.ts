@@ -11,6 +11,7 @@
  * and the disk holds what it held before the save.
  */
 
+import { sealStorage } from '../../checked-storage.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientAddress, Environment, Timer } from '../../environment.ts';
 import { MAX_NUMBER } from '../../fields.ts';
@@ -605,7 +606,7 @@ export class Machine {
         canCarry: () => true,
         waitsFor: () => (this.isWaiting && this.#vouching?.waitsFor) || [],
       },
-      storage: {
+      storage: sealStorage({
         load: () => {
           stored = this.#load(disk) as ServerState | null;
           this.#vouching = this.#replica && this.#createVouching(this.#replica, stored, onVouched);
@@ -613,12 +614,10 @@ export class Machine {
         },
         save: (state) => {
           this.#activeLinkCheck?.checkState(state);
-          if (this.#vouching === null)
-            storage.save(state); // a layer has replaced `load`
-          else this.#vouching.save(storage, state);
+          this.#vouching?.save(storage, state);
           stored = state;
         },
-      },
+      }),
       trace: (event) => {
         this.#activeLinkCheck?.checkEvent(event);
         this.trace(event);
