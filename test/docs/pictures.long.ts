@@ -9,7 +9,6 @@ import { Acceptor, Learner, Proposer } from '../../src/composable-paxos.ts';
 import { listFiles } from '../../src/io/cli/list-files.ts';
 import { HOLDER_WINDOW_MS, LEASE_WINDOW_MS, RENEW_AFTER_MS } from '../../src/master-strategy.ts';
 import { ReplicatedValue } from '../../src/replicated-value.ts';
-import { ADDED_LAYERS } from '../../src/simulator/stories/earlier-words.ts';
 import { PlainReplica } from '../../src/simulator/world/replicas.ts';
 import { THEMES } from '../../src/trace/diagram/palette.ts';
 import {
@@ -53,11 +52,8 @@ test('the lease figure shows the durations that the code uses', () => {
   }
 });
 
-/** A figure is an overview, and need not be redrawn for a layer that was added later. */
-const mustBeDrawn = (name: string) => !ADDED_LAYERS.includes(name);
-
 function assertDrawn(drawn: string, expected: string): void {
-  const remedy = 'correct the figure in src/docs/pictures/, or list a new layer in ADDED_LAYERS';
+  const remedy = 'correct the figure in src/docs/pictures/';
   assert.equal(drawn, expected, `the figure has ${drawn}, the code has ${expected}: ${remedy}`);
 }
 
@@ -66,7 +62,7 @@ function plainLayers(): { readonly name: string; readonly prototype: object }[] 
   const layers = [];
   let layer = Object.getPrototypeOf(PlainReplica);
   while (layer !== Object.getPrototypeOf(ReplicatedValue)) {
-    if (mustBeDrawn(layer.name)) layers.push(layer);
+    layers.push(layer);
     layer = layer.baseOfParts ?? Object.getPrototypeOf(layer); // a layer's parts count as one
   }
   return layers;
@@ -92,7 +88,7 @@ test('the loop figure leads from submit to advanced, with a dot per implementati
 
 test('the system figure shows the mixins of PlainReplica, outermost first', () => {
   const layers = plainLayers().map(({ name }) => name);
-  const labels = textElementsIn(textOf('system-light.svg')).filter(mustBeDrawn);
+  const labels = textElementsIn(textOf('system-light.svg'));
   const classNames = labels.filter((label) => /^(?:[A-Z][a-z]+)+$/.test(label));
   assertDrawn(`${classNames}`, `${[...layers, Proposer.name, Acceptor.name, Learner.name]}`);
 });

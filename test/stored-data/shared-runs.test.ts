@@ -18,7 +18,7 @@ const LAST_WITHOUT_BIDS = '1.8';
 const CHANGED_BY_BIDS = 1;
 const REMEDY =
   'a shared URL depends on the messages and timers of part I, and npm run rewrite cannot update ' +
-  'it. Undo the change, or make it apply only under a new flag';
+  'it. Undo the change';
 
 const fileOf = (release: string) => storedData(release, 'shared-runs.ndjson');
 const open = (story: string) => replaySharedRun(parseScript(story));

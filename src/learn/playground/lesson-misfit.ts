@@ -1,5 +1,4 @@
 /** Finds where a lesson and its run disagree, because the lesson or the code was edited. */
-import { hasQuotation } from '../../simulator/stories/recorded-output.ts';
 import type { Step, StorySession } from './story-session.ts';
 
 export interface Misfit {
@@ -28,7 +27,7 @@ export function findMisfit({ steps, hasNext }: StorySession): Misfit | null {
     const { proof } = item.question;
     const isPlayed = commands.length > 0 || !hasNext;
     const output = commands.flatMap((command) => command.lines.map(({ text }) => text));
-    if (isPlayed && !hasQuotation(output, proof)) {
+    if (isPlayed && !output.join(' ').replace(/\s+/g, ' ').includes(proof)) {
       return misfit(`the step after the question does not print "${proof}"`);
     }
   }

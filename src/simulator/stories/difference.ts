@@ -1,5 +1,4 @@
 /** Finds the first lines in which a run differs from the output that its story has recorded. */
-import { LAYER_LIST, upgradeRecording } from './recorded-output.ts';
 import type { ReplayedStep } from './replay.ts';
 
 /** Two entries show a decision and the message that follows it. The rest are its effects. */
@@ -8,6 +7,8 @@ const MAX_ENTRIES = 2;
 const LABEL_COLUMNS = 10;
 const TIME = /^\d\d:\d\d\.\d{3} /;
 const TIME_OR_GAP = new RegExp(`${TIME.source}|^ {${LABEL_COLUMNS}}`);
+/** Matches the list of layers that a server prints at startup: `Outer(Inner(Base))`, indented. */
+const LAYER_LIST = /^ +\w+\([\w()]*(?:\n +[\w()]+)*$/gm;
 const ABSENT = '(this does not happen)';
 const ABSENT_HERE = '(this does not happen at this point)';
 
@@ -26,8 +27,8 @@ export function toEntries(lines: readonly string[]): string[] {
 }
 
 /** Whether a step has printed anything else than the story records. */
-export function hasChanged(step: ReplayedStep): boolean {
-  return upgradeRecording(step).join('\n') !== step.printed.join('\n');
+export function hasChanged({ recorded, printed }: ReplayedStep): boolean {
+  return recorded !== null && recorded.join('\n') !== printed.join('\n');
 }
 
 /** Whether an entry is a report of the checker. In a server's line, a `✗` never comes first. */
@@ -55,7 +56,7 @@ function compareSteps(
   maxEntries: number,
 ): Difference | null {
   for (const [stepIndex, step] of steps) {
-    const recorded = toEntries(upgradeRecording(step)).map(simplify);
+    const recorded = toEntries(step.recorded ?? step.printed).map(simplify);
     const printed = toEntries(step.printed)
       .map(simplify)
       .filter((entry) => !isReport(entry) || recorded.includes(entry));

@@ -6,7 +6,6 @@ import type { Uid } from '../../composable-paxos.ts';
 import { formatList } from '../../trace/printable.ts';
 import type { Consequence } from './consequence.ts';
 import type { Line, ShownState } from './output-line.ts';
-import { upgradeRecording } from './recorded-output.ts';
 import { RUN_ON_MINUTES, runOn } from './run-on.ts';
 import type { StoryResult } from './story.ts';
 
@@ -45,9 +44,7 @@ export function findWrongFinalState(result: StoryResult): Consequence | null {
 
 function listMismatches({ steps, outputs = [] }: StoryResult): Mismatch[] {
   const index = outputs.findLastIndex((lines) => lines.some(({ state }) => state !== undefined));
-  const step = steps[index];
-  if (step === undefined) return [];
-  const recordedStates = upgradeRecording(step).map(parseState);
+  const recordedStates = steps[index]?.recorded?.map(parseState) ?? [];
   return (outputs[index] ?? []).flatMap((at) => {
     const { state } = at;
     const recorded = recordedStates.find(({ uid }) => uid === state?.uid);

@@ -12,8 +12,6 @@ export interface ReplayedStep {
   readonly recorded: readonly string[] | null;
   /** The output of this run. */
   readonly printed: readonly string[];
-  /** True if some step shows that the story was recorded after version 1.14. */
-  readonly isRecordingRecent?: boolean;
 }
 
 export interface Replay {

@@ -24,7 +24,6 @@ import type { ReplicaClass } from '../world/machine.ts';
 import { StoryActions } from './actions.ts';
 import { GRAMMAR } from './grammar.ts';
 import type { Line } from './output-line.ts';
-import { hasTodaysEpaxosWords } from './recorded-output.ts';
 import { type ReplayedStep, replayStory } from './replay.ts';
 import { caseHint } from './tidy.ts';
 
@@ -77,11 +76,9 @@ export function executeStory(
     outputs.push(lines);
     return lines.map(({ text }) => text);
   });
-  const isRecordingRecent = interpreter.isLeaderless && replay.steps.some(hasTodaysEpaxosWords);
   const steps = replay.steps.map((step, index) => {
     return {
       ...step,
-      ...(isRecordingRecent && { isRecordingRecent }),
       violations: outputs[index]?.flatMap(({ violation }) => violation ?? []) ?? [],
     };
   });

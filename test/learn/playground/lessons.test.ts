@@ -435,30 +435,6 @@ suite('A lesson whose run has changed', () => {
   }
 });
 
-suite('A lesson that quotes a line of version 1.14', () => {
-  const fits = (cluster: string, before: string, proof: string, command: string) => {
-    const question = `# ? What now?\n# - A => No.\n# + B => Yes.\n# ! ${proof}`;
-    const start = ['# story format 2', `cluster A B C ${cluster}`, '# One.', 'start A B C'];
-    const blocks = [...start, 'deliver all', before, '# Two.', question, command, '# Three.'];
-    return openAt(blocks.join('\n\n'), 2).notice === '';
-  };
-  const request = 'request A c1 set color blue';
-
-  test('fits if EPaxos says the same in other words today', () => {
-    const conflict = `${request}\n\nrequest B c2 set color red`;
-    const proofs = ['3 of 3: I LEAD', '1 of 3: I LEAD'];
-    const results = proofs.map((proof) => fits('without a leader', conflict, proof, 'deliver all'));
-    assert.deepEqual(results, [true, false]);
-  });
-
-  test('fits if the line is cut elsewhere today', () => {
-    const swap = 'request A c2 swap color blue "dark red"';
-    const proofs = [2, 3].map((n) => `"swap color blue "d…" waits, number ${n} in line`);
-    const results = proofs.map((proof) => fits('of stores', request, proof, swap));
-    assert.deepEqual(results, [true, false]);
-  });
-});
-
 suite('Playground data written by version 1.0', () => {
   const story = readFileSync(new URL('story.txt', VERSION_1_DIRECTORY), 'utf8');
 

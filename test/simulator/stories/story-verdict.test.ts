@@ -4,36 +4,19 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { ClientAddress } from '../../../src/environment.ts';
-import { listFiles } from '../../../src/io/cli/list-files.ts';
-import { checkLesson } from '../../../src/learn/playground/lesson.ts';
 import type { Reply } from '../../../src/messages.ts';
 import { findBug } from '../../../src/simulator/bugs/all.ts';
 import { findConsequence } from '../../../src/simulator/stories/consequence.ts';
-import { findDifference } from '../../../src/simulator/stories/difference.ts';
 import { executeStory } from '../../../src/simulator/stories/story.ts';
-import { describeChanges, formatVerdict } from '../../../src/simulator/stories/verdict.ts';
+import { formatVerdict } from '../../../src/simulator/stories/verdict.ts';
 import { PlainReplica } from '../../../src/simulator/world/replicas.ts';
 import { formatLinks } from '../../../src/trace/checker/invariants/links.ts';
 import { formatEvidence } from '../../../src/trace/checker/violation.ts';
 import { run, temporaryDirectory } from '../../support/processes.ts';
 import { PROJECT } from '../../support/project.ts';
-import { releasesWith, storedData } from '../../support/stored-data.ts';
 
 const HEALTHY = 'cluster A B C\nstart A B C\nsubmit A x\ndeliver all\nshow';
 const BROKEN = 'cluster A B C\nbreak quorum-of-one\nstart A B C\n\nsubmit A x\nshow';
-
-/** Asserts that a story of an earlier release matches today's output, apart from its times. */
-function assertStillMatches(story: string): void {
-  const result = executeStory(story.replaceAll(/(?<=^\d\d:)[\d.]+|[\d.]+(?= m?s\b)/gm, '…'));
-  // A story that breaks a rule on purpose has a verdict even if it matches.
-  const verdict = /^break /m.test(story) ? describeChanges(result.steps) : formatVerdict(result);
-  const file = 'src/simulator/stories/earlier-words.ts';
-  const remedy = findDifference(result.steps)?.isOnlyInLayers
-    ? `If you added a layer, add its name to ADDED_LAYERS in ${file}.`
-    : `If you reworded a line, add its old words to REWORDED in ${file}.\n` +
-      'If the servers send or print something new, make that apply only under a new flag.';
-  assert.ok(verdict.length === 0, [remedy, ...verdict].join('\n'));
-}
 
 test('formatVerdict reports nothing for a correct story, with or without recorded output', () => {
   const result = executeStory(HEALTHY);
@@ -81,14 +64,6 @@ test('formatVerdict shows a changed result or answer that the checker accepts as
   }
 });
 
-test('a story still matches if it calls the last command of a store "the value"', () => {
-  const { text } = executeStory(
-    'cluster A of stores\nstart A\nsubmit A add n 1\nwait 1000\ncrash A\nstart A',
-  );
-  assert.match(text, /from disk: "add n 1" is the last command/);
-  assert.deepEqual(formatVerdict(executeStory(text.replace('the last command', 'the value'))), []);
-});
-
 test('findConsequence names the server and its wrong answer, with or without a recording', () => {
   const story = 'cluster A\nstart A\nrequest A c1 x\nwait 1\nread A c2\nwait 1';
   for (const text of [story, executeStory(story).text]) {
@@ -132,33 +107,6 @@ test('formatVerdict lets a story run on before it says whether a server stays be
   );
 });
 
-test('formatVerdict accepts the old mixin names in a story recorded by version 1.2', () => {
-  const start = ['start A', '----', '00:00.000 A · start #1 …'];
-  const leaderless = [
-    'cluster A B C without a leader',
-    ...start,
-    '          LockExpiry(Status(Reads(Store(ClientAnswers(Batches(Commands(Laggards(',
-    '            Forgetting(Pursuit(Leaderless(Instances(ReplicatedValue))))))))))))',
-  ].join('\n');
-  const members = [
-    'cluster A B C with members A B C',
-    ...start,
-    '          MemberChanges(Members(Levels(ClientAnswers(UpdateQueue(',
-    '            BackoffResolution(CatchUp(ReplicatedValue)))))))',
-  ].join('\n');
-  assertStillMatches(leaderless);
-  assertStillMatches(members);
-  const rewrapped = members.replace('Levels(', 'Levels(\n            ');
-  assertStillMatches(rewrapped);
-  assert.notDeepEqual(formatVerdict(executeStory(members.replace('Levels', 'Pursuit'))), []);
-});
-
-test('formatVerdict reports two values that differ only by a renamed mixin’s name', () => {
-  const { text } = executeStory(HEALTHY.replace(' x', ' Recovery(x)'));
-  const edited = text.replace('B #2 "Recovery(x)"', 'B #2 "Pursuit(x)"');
-  assert.notDeepEqual(formatVerdict(executeStory(edited)), []);
-});
-
 test('npm run story prints a violation on stderr only, and still exits with 0', async (t) => {
   const path = join(temporaryDirectory(t), 'broken.txt');
   writeFileSync(path, BROKEN);
@@ -170,47 +118,12 @@ test('npm run story prints a violation on stderr only, and still exits with 0', 
   );
 });
 
-test('formatVerdict accepts the layers of a story recorded by version 1.3', () => {
-  const story = [
-    ...['cluster A B C with leases', 'start A', '----'],
-    '00:00.000 A · start #1 …',
-    '          ClientAnswers(Rejoin(MasterLeases(UpdateQueue(BackoffResolution(',
-    '            CatchUp(ReplicatedValue))))))',
-  ];
-  assertStillMatches(story.join('\n'));
-});
-
-const OLD_STORIES = join(PROJECT, 'test/stored-data/1.4/stories');
-const readOldStory = (name: string) => readFileSync(join(OLD_STORIES, name), 'utf8');
-
-test('formatVerdict accepts the words of stories that earlier releases recorded', () => {
-  const stories = [
-    readFileSync(join(PROJECT, 'test/stored-data/1.0/story.txt'), 'utf8'),
-    'cluster A\nstart A\nstop A\n----\n00:00.000 A ·   stop               in good order',
-    ...releasesWith('stories').flatMap((release) => {
-      const folder = storedData(release, 'stories');
-      return listFiles(folder, '.txt').map((name) => readFileSync(join(folder, name), 'utf8'));
-    }),
-  ];
-  for (const story of stories) assertStillMatches(story);
-});
-
-test('formatVerdict accepts the layers of every stack of version 1.17', () => {
-  const stories = readFileSync(join(PROJECT, 'test/stored-data/1.17/starts.txt'), 'utf8');
-  for (const story of stories.split(/^(?=cluster )/m)) assertStillMatches(story);
-});
-
-test('formatVerdict says so if only the list of layers differs, even in an old recording', () => {
-  const recent = executeStory(HEALTHY).text;
-  const old = recent.replaceAll(/^\S+( \w ·) +start +/gm, '00:…$1 start ');
-  assert.notEqual(old, recent);
-  for (const story of [recent, old]) {
-    const result = executeStory(story, (Base) => class Mine extends Base {});
-    const [heading, ...rows] = formatVerdict(result);
-    assert.match(heading ?? '', /^At step 2 .*, start A B C, the list of layers differs:$/);
-    assert.match(rows.join('\n'), /^ in both: A .*\nrecorded: [\w()\s]+ now: Mine\([\w()\s]+✗/);
-    assert.equal(rows.at(-1), '✗ Only the list of layers differs from the recording.');
-  }
+test('formatVerdict says so if only the list of layers differs', () => {
+  const result = executeStory(executeStory(HEALTHY).text, (Base) => class Mine extends Base {});
+  const [heading, ...rows] = formatVerdict(result);
+  assert.match(heading ?? '', /^At step 2 .*, start A B C, the list of layers differs:$/);
+  assert.match(rows.join('\n'), /^ in both: A .*\nrecorded: [\w()\s]+ now: Mine\([\w()\s]+✗/);
+  assert.equal(rows.at(-1), '✗ Only the list of layers differs from the recording.');
 });
 
 test('formatVerdict leaves out a new layer if the servers also act differently', () => {
@@ -218,27 +131,6 @@ test('formatVerdict leaves out a new layer if the servers also act differently',
   const verdict = formatVerdict(executeStory(story, (Base) => class Mine extends Base {}));
   assert.match(verdict.join('\n'), /^At step 3 .*the output differs:\n.*do you promise/s);
   assert.doesNotMatch(verdict.join('\n'), /layers|Mine/);
-});
-
-test('formatVerdict shows a difference from an old recording in today’s words', () => {
-  const { text } = executeStory(readOldStory('a-read-by-quorum.txt'));
-  const edited = text.replace(/(→cl answer +#\d+ +).*"blue"$/m, '$1it is "red"');
-  const verdict = formatVerdict(executeStory(edited)).join('\n');
-  assert.match(verdict, /^recorded: .* found "red"\n +now: .* found "blue"\n\n/m);
-});
-
-test('checkLesson accepts a question whose proof has the words of version 1.4', () => {
-  const story = readOldStory('a-server-that-was-away.txt');
-  assert.match(story, /^# ! it is behind: /m);
-  assert.doesNotThrow(() => checkLesson(story));
-});
-
-test('formatVerdict accepts a handover in the words of version 1.5', () => {
-  const file = join(PROJECT, 'test/stories/59-a-preferred-master.txt');
-  const story = executeStory(readFileSync(file, 'utf8')).text;
-  const old = story.replace(/(?<=#\d+ +)B .*prefer.*/, 'B is the preferred master: I hand over');
-  assert.notEqual(old, story);
-  assert.deepEqual(formatVerdict(executeStory(old)), []);
 });
 
 test("a story and its verdict print the stack of a layer's error on lines of its own", () => {
@@ -347,13 +239,6 @@ test('a crash in a verdict names the files of the project without its directory'
   assert.equal(formatEvidence({ why })[1], '    at f (src/chain.ts:1:2)');
 });
 
-test('a recent EPaxos recording notices a change in a step that has only older words', () => {
-  const story = readFileSync(join(PROJECT, 'test/stories/76-a-dependency-graph.txt'), 'utf8');
-  const edited = story.replace(/\n +it cannot execute until I learn #2/, '');
-  assert.notEqual(edited, story);
-  assert.match(formatVerdict(executeStory(edited))[0] ?? '', /the output differs/);
-});
-
 test('formatVerdict names the first commands of a batch, but only if it quotes the batch', () => {
   const submits = [...'abcdef'].map((key) => `submit A set ${key} 1\n`).join('');
   const { text } = executeStory(`cluster A B C of stores\nstart A B C\n${submits}deliver all`);
@@ -365,19 +250,13 @@ test('formatVerdict names the first commands of a batch, but only if it quotes t
   assert.ok(!verdictWithout('I promise').includes(note));
 });
 
-test('a violation names the commands of a batch, and matches its line of version 1.15', () => {
+test('formatLinks names the commands of a batch', () => {
   const [a, b] = [
     { update: 'a', id: 'A-1' },
     { update: 'b', id: 'A-2' },
   ];
   const [batch] = formatLinks({ batch: [a, b], id: b.id }, b);
   assert.equal(batch, 'a batch of 2: "a" and "b"');
-  const lines = (link: string) => [`✗ violates 1. Agreement: first ${link}, and now "b"`];
-  const changesFrom = (old: string) =>
-    describeChanges([{ command: '', lineNumber: 1, recorded: lines(old), printed: lines(batch) }]);
-  assert.deepEqual(changesFrom('a batch of 2: "a"'), []);
-  assert.notDeepEqual(changesFrom('a batch of 2: "c"'), []);
-  assert.notDeepEqual(changesFrom('a batch of 2: "a" and "c"'), []);
 });
 
 test('formatLinks cuts no command of a batch, and leaves out those that do not fit', () => {
