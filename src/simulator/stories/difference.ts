@@ -57,9 +57,10 @@ function compareSteps(
 ): Difference | null {
   for (const [stepIndex, step] of steps) {
     const recorded = toEntries(step.recorded ?? step.printed).map(simplify);
+    const recordedClaims = recorded.filter(isReport).map(claimOf);
     const printed = toEntries(step.printed)
       .map(simplify)
-      .filter((entry) => !isReport(entry) || recorded.includes(entry));
+      .filter((entry) => !isReport(entry) || recordedClaims.includes(claimOf(entry)));
     const longer = recorded.length > printed.length ? recorded : printed;
     const start = longer.findIndex((_, index) => recorded[index] !== printed[index]);
     if (start === -1) continue;
@@ -68,6 +69,11 @@ function compareSteps(
     return { stepIndex, claim: 'the output differs', rows };
   }
   return null;
+}
+
+/** Returns the start of a report, such as `✗ violates 5`, which outlasts a change of its words. */
+function claimOf(report: string): string {
+  return report.split('.', 1).join();
 }
 
 /** Returns the first entries of each run that the other lacks, or that come in another order. */

@@ -215,7 +215,8 @@ test('a verdict without a consequence shows the last difference too, and promise
 
 test('a recorded violation differs if its reason does', () => {
   const edited = executeStory(BROKEN).text.replace('only 1 of 3', 'only 0 of 3');
-  assert.match(formatVerdict(executeStory(edited))[0] ?? '', /the output differs/);
+  const verdict = formatVerdict(executeStory(edited)).join('\n');
+  assert.match(verdict, /the output differs:\nrecorded: .*only 0 of 3.*\n +now: .*only 1 of 3/);
 });
 
 test('a crash after a broken rule is called a crash, and has its message once', () => {
