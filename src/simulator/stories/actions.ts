@@ -142,6 +142,11 @@ export class StoryActions {
     return this.#kind.store === true;
   }
 
+  /** Whether the servers run EPaxos. */
+  get isLeaderless(): boolean {
+    return this.#kind.leaderless === true;
+  }
+
   /** How many lines the current command, or else the last one, has printed. */
   get lineCount(): number {
     return this.#output.length;
