@@ -1,4 +1,4 @@
-/** Tests that a story of an earlier release runs and gets its verdict, whatever words it records. */
+/** Tests that a story of an earlier release runs and gets its verdict, whatever its words. */
 import assert from 'node:assert/strict';
 import { copyFileSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -23,7 +23,7 @@ const PATHS = [
 ];
 
 for (const path of PATHS) {
-  test(`${relative(storedData(), path)} ends as recorded, and opens in the playground`, async () => {
+  test(`${relative(storedData(), path)} ends as recorded, also in the playground`, async () => {
     const story = readFileSync(path, 'utf8');
     const result = executeStory(story);
     const recorded = [...story.matchAll(/^✗ violates (\d+)/gm)].map((match) => Number(match[1]));
@@ -39,7 +39,7 @@ for (const path of PATHS) {
   });
 }
 
-test('story shows how an old recording differs, and the command that records it anew', async (t) => {
+test('story shows how an old recording differs, and how to record it anew', async (t) => {
   const path = join(temporaryDirectory(t), 'my story.txt');
   copyFileSync(storedData('1.4', 'stories', 'laggard.txt'), path);
   const old = readFileSync(path, 'utf8');

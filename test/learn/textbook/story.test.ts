@@ -101,13 +101,6 @@ test('the grid of a stuck log names the command that a server cannot apply', () 
   assert.deepEqual(listWronglyApplied({ ...snapshot, stuckAt: 1 }), ['A nothing: pear is stuck']);
 });
 
-test('a textbook story with the stars of version 1.5 still matches', () => {
-  const story = executeTextbookStory(readStory('3-a-gap.txt')).text;
-  const old = story.replaceAll('  ★ ', '  ').replaceAll('✓', '★');
-  assert.notEqual(old, story);
-  assert.deepEqual(executeTextbookStory(old).verdict, []);
-});
-
 for (const [story, error] of [
   ['textbook A A', /line 1: expected one to nine servers with different letters/],
   ['textbook A B\nlead A with C', /line 2: there is no server C: the servers are A B$/],
