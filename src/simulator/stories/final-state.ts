@@ -4,7 +4,6 @@
  */
 import type { Uid } from '../../composable-paxos.ts';
 import { formatList } from '../../trace/printable.ts';
-import type { Consequence } from './consequence.ts';
 import type { Line, ShownState } from './output-line.ts';
 import { RUN_ON_MINUTES, runOn } from './run-on.ts';
 import type { StoryResult } from './story.ts';
@@ -19,8 +18,16 @@ interface Mismatch extends ShownState {
   readonly at: Line;
 }
 
+/** A `Consequence` that violates no invariant. */
+interface WrongFinalState {
+  readonly sentence: string;
+  readonly at: Line;
+  readonly servers: readonly { readonly uid: Uid; readonly note: string }[];
+  readonly isStuck?: boolean;
+}
+
 /** Describes the servers that end with another value than the recorded one, if there are any. */
-export function findWrongFinalState(result: StoryResult): Consequence | null {
+export function findWrongFinalState(result: StoryResult): WrongFinalState | null {
   const mismatches = listMismatches(result);
   const [first] = mismatches;
   if (first === undefined) return null;
