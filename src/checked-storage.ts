@@ -130,7 +130,7 @@ export function sealStorage(storage: Storage): Storage {
 
 /** Returns a copy of the environment in which the storage only throws. */
 export function withoutStorage(environment: Environment): LayerEnvironment {
-  if (environment === undefined) throw new LayerError(NO_ENVIRONMENT_MESSAGE);
+  if (environment === undefined) throw noEnvironmentError();
   const copy: Environment = {
     ...environment,
     // The members of a class are not copied by a spread.
@@ -141,6 +141,15 @@ export function withoutStorage(environment: Environment): LayerEnvironment {
     storage: NO_STORAGE,
   };
   return copy;
+}
+
+/** The stack has a frame for each class, so the default ten frames may miss the faulty one. */
+function noEnvironmentError(): LayerError {
+  const { stackTraceLimit } = Error;
+  Reflect.set(Error, 'stackTraceLimit', 30);
+  const error = new LayerError(NO_ENVIRONMENT_MESSAGE);
+  Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
+  return error;
 }
 
 /** Explains the rule to a layer that was not type-checked. */

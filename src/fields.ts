@@ -1,5 +1,11 @@
 /** Validators for the fields of messages and stored states. */
-import { type ChainState, type Link, type Links, MAX_REMEMBERED_CLIENTS } from './chain.ts';
+import {
+  type ChainState,
+  type Link,
+  MAX_REMEMBERED_CLIENTS,
+  type OtherLinks,
+  type UpdateLink,
+} from './chain.ts';
 import type { ProposalId } from './composable-paxos.ts';
 import { describeMismatch, withDescription, withExpectedText } from './validation/mismatch.ts';
 import {
@@ -97,7 +103,9 @@ export const isRequestId = withExpectedText(
 
 const isNull = withExpectedText('null', (value: unknown): value is null => value === null);
 
-/** The validator for each kind of link. See also `LINK_KINDS` in `chain.ts`. */
+/** An update has one validator, whether or not it has a `request`. */
+type Links = { update: UpdateLink } & Omit<OtherLinks, 'request'>;
+/** The validator for each kind of link. See also `LINK_KINDS` in `other-links.ts`. */
 export const LINK_VALIDATORS: { [Name in keyof Links]?: Shape<Links[Name]> } = {
   update: isEither(
     isObjectOf({ update: isValue, id: isLinkId }),

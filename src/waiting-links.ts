@@ -41,9 +41,10 @@ export class WaitingLinks {
     this.#updateTotals(link, 1);
   }
 
-  removeHead(): void {
+  removeHead(): ClientLink | undefined {
     const head = this.#links.shift();
     if (head !== undefined) this.#updateTotals(head, -1);
+    return head;
   }
 
   removeAt(index: number): void {

@@ -15,8 +15,8 @@ export type EpaxosLink = {
   readonly id: LinkId;
 };
 
-declare module '../chain.ts' {
-  interface Links {
+declare module '../other-links.ts' {
+  interface OtherLinks {
     placed: EpaxosLink;
   }
 }

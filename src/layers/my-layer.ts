@@ -1,6 +1,6 @@
 /**
  * A template for your own layer. It overrides the most useful hooks and changes nothing, so remove
- * what you do not need; `src/hooks.ts` has the others. Most layers begin with `submit`, `receive`
+ * what you do not need; `src/*hooks.ts` have the others. Most layers begin with `submit`, `receive`
  * or `advanced`. If you add your layer to a stack in `server.ts`, the simulator tests it under all
  * faults.
  */

@@ -65,6 +65,10 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
     protected override advanced(link: Link | null): void {
       this.#hasProposed = false;
       super.advanced(link);
+      // The queue has removed its head only if that link was chosen alone.
+      const latestId = this.chain.latestUpdateIds[this.uid];
+      const count = latestId === undefined ? 0 : this.countDone(latestId);
+      for (let removed = 0; removed < count; removed += 1) this.removeChosenHead();
       this.#isAfterBatch = link !== null && (isBatch(link) || isGroup(link));
       if (this.waitingCount > 0) this.#startYielding();
     }
@@ -160,7 +164,7 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
      * Counts the queued links that are already chosen: those up to and including `latestId`, the id
      * of this server's last applied link. Relies on rule 1.
      */
-    protected override countDone(latestId: LinkId): number {
+    protected countDone(latestId: LinkId): number {
       return this.queuedLinks.slice(0, MAX_BATCH_LINKS).findIndex(({ id }) => id === latestId) + 1;
     }
   };

@@ -11,7 +11,7 @@
  *
  * The table's size is bounded. It holds at most `MAX_CLIENT_TABLE_SIZE` clients, and an answer has
  * at most `MAX_ANSWER_LENGTH` characters, so all answers together take at most four million bytes.
- * `chain.ts` explains which client is evicted when a new one arrives, and why eviction cannot make
+ * `request-ids.ts` explains which client is evicted when a new one arrives, and why eviction cannot make
  * a request take effect twice. A leaderless server evicts clients only at a barrier (see
  * `epaxos/reads.ts`). So its table can exceed the limit until the next barrier.
  */

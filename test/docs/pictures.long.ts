@@ -62,8 +62,8 @@ function plainLayers(): { readonly name: string; readonly prototype: object }[] 
   const layers = [];
   let layer = Object.getPrototypeOf(PlainReplica);
   while (layer !== Object.getPrototypeOf(ReplicatedValue)) {
-    layers.push(layer);
-    layer = layer.baseOfParts ?? Object.getPrototypeOf(layer); // a layer's parts count as one
+    if (!Object.hasOwn(layer, 'isPart')) layers.push(layer);
+    layer = Object.getPrototypeOf(layer);
   }
   return layers;
 }

@@ -39,6 +39,12 @@ test('the default replica classes have the layers of server.ts', () => {
   }
 });
 
+test('ClientAnswers composes MasterTransfer only in a stack with a master', () => {
+  for (const [Replica, , { isMaster }] of STACKS) {
+    assert.equal(classesOf(Replica).includes('MasterTransfer'), isMaster, Replica.name);
+  }
+});
+
 test('the replica classes for --store and --members have the layers of server.ts', () => {
   const gaps = STACKS.flatMap(([Replica, , flags]) =>
     [{ isStore: true }, { hasMembers: true }, { isStore: true, hasMembers: true }].flatMap(

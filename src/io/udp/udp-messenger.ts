@@ -210,8 +210,6 @@ export class UdpMessenger implements Messenger {
     this.#transport.answer(to, encodeDatagram(seq, message), onError);
   }
 
-  // A first reading may stop here.
-
   private constructor(
     uid: Uid,
     cluster: Cluster,

@@ -22,6 +22,7 @@ interface RefusedForward {
 /** Sends and receives `forward` messages. Without leases, it changes nothing. */
 export function ForwardedValues<TBase extends Constructor<Requests>>(Base: TBase) {
   return class ForwardedValues extends Base implements ReplicatedValue {
+    static readonly isPart = true;
     readonly #forwarder = new Forwarder(
       {
         environment: this.environment,

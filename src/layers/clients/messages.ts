@@ -182,7 +182,9 @@ export const EXPECTED_REPLIES: { [Type in keyof Requests]?: readonly (keyof Repl
  * The text with which a server refuses a request type if it lacks the layer for it. The file that
  * defines a request type adds its entry.
  */
-export const UNSUPPORTED_REQUEST_MESSAGES: { [Type in keyof Requests]?: string } = {};
+export const UNSUPPORTED_REQUEST_MESSAGES: { [Type in keyof Requests]?: string } = {
+  transfer: 'this server elects no master: start all servers with --master',
+};
 
 export type RequestMessage = RequestTypes['request'];
 export type ReadMessage = RequestTypes['read'];

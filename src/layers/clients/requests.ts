@@ -74,6 +74,7 @@ export function Requests<TBase extends Constructor<SubmitAsRequest>>(Base: TBase
     extends (Base as TBase & Constructor<AbstractAnswers>)
     implements AbstractAnswers
   {
+    static readonly isPart = true;
     /** The clients whose requests are in the queue. */
     #requests = new Map<RequestId, WaitingClient>();
     /** The clients that wait for a read. Several may wait for one link of the queue. */

@@ -23,6 +23,7 @@ export function noteSender(replica: object, from: Uid, clock: Clock): void {
 /** Reports this server's state from memory, and when it last heard from each peer. */
 export function StatusReports<TBase extends Constructor<Requests>>(Base: TBase) {
   return class StatusReports extends Base implements ReplicatedValue {
+    static readonly isPart = true;
     #startedAtMs = 0;
 
     override start(): void {

@@ -21,6 +21,7 @@ interface Submission {
 
 export function SubmitAsRequest<TBase extends Constructor<Queue>>(Base: TBase) {
   return class SubmitAsRequest extends Base {
+    static readonly isPart = true;
     #submitting: Submission | null = null;
 
     /** Passes a value to `submit` of the inner layers. Calls `dropped` unless they queue it. */

@@ -17,6 +17,7 @@ const HEAD_START_MS = 2_000;
 /** Answers `transfer` requests, and handles the message `successor`. */
 export function MasterTransfer<TBase extends Constructor<StatusReports>>(Base: TBase) {
   return class MasterTransfer extends Base implements ReplicatedValue {
+    static readonly isPart = true;
     /** When this server became master; null if it is not master. */
     #masterSinceMs: number | null = null;
     /** The transfer request for which this server last gave up its lease. */
@@ -102,8 +103,6 @@ export function MasterTransfer<TBase extends Constructor<StatusReports>>(Base: T
       const redirect = (why: string, master: Uid) =>
         this.refuseClient(client, requestId, { why, master });
       const refuse = (why: string) => this.refuseClient(client, requestId, provisionalRefusal(why));
-      if (!this.hasLeases)
-        return refuse('this server elects no master: start all servers with --master');
       if (this.isMaster && to === this.uid) return this.#confirmAfterRead(client, requestId);
       if (this.isMaster) {
         const why = this.#checkTransferTarget(to, requestId);

@@ -7,12 +7,7 @@ import { printFatalError } from '../../io/cli/failure.ts';
 import { type Address, addressOf, type Cluster, splitAddress } from '../../io/cluster.ts';
 import type { PeerMessage, Reply } from '../../messages.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
-import { printable } from '../../trace/printable.ts';
-
-/** We skip the binary datagrams of real servers, which begin with a byte up to this one. */
-const MAX_CONTROL_BYTE = 3;
-/** We also skip the question with which a new real server finds out if it has lost a disk. */
-const STORAGE_QUERY = '{"type":"storage_query"';
+import { printable, shorten } from '../../trace/printable.ts';
 
 export class SmallMessenger implements Messenger {
   readonly #cluster: Cluster;
@@ -40,17 +35,16 @@ export class SmallMessenger implements Messenger {
 
   /** Handles one datagram. Only its source address says whether a peer or a client has sent it. */
   #receive(bytes: Buffer, source: RemoteInfo): void {
-    if ((bytes[0] ?? 0) <= MAX_CONTROL_BYTE) return; // not JSON
-    if (String(bytes).startsWith(STORAGE_QUERY)) return;
     const replica = this.#replica;
     const peer = replica.peers.find((uid) => {
       const { host, port } = addressOf(this.#cluster, uid);
       return host === source.address && port === source.port;
     });
-    console.log(`←${(peer ?? 'cl').padEnd(2)} ${printable(String(bytes))}`);
-
+    const arrow = `←${(peer ?? 'cl').padEnd(2)}`;
     const decoded = decodeDatagram(bytes, replica.uids, replica.cluster); // parses and validates
-    if ('rejected' in decoded) return console.log(`·   ignored: ${decoded.rejected}`);
+    if ('rejected' in decoded) return console.log(arrow, 'ignored:', shorten(decoded.rejected, 64));
+
+    console.log(arrow, printable(String(bytes)));
     const { message } = decoded;
     if (peer !== undefined && isPeerMessage(message)) return replica.receive(peer, message);
     if (!isClientMessage(message)) return console.log('·   ignored: it is not from a peer');

@@ -25,8 +25,8 @@ export interface BatchLink {
   readonly id: LinkId;
 }
 
-declare module '../../chain.ts' {
-  interface Links {
+declare module '../../other-links.ts' {
+  interface OtherLinks {
     batch: BatchLink;
   }
 }

@@ -52,11 +52,11 @@ export interface Membership {
   readonly by: RequestId;
 }
 
-declare module '../../chain.ts' {
-  interface Links {
+declare module '../../other-links.ts' {
+  interface OtherLinks {
     members: MembersLink;
   }
-  interface ChainState {
+  interface OtherFields {
     /** The members. Absent before the first change, when the cluster file defines them. */
     readonly membership?: Membership;
   }

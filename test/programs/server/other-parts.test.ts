@@ -6,5 +6,6 @@ import { EXTENSION_REQUEST_REFUSALS } from '../../../src/io/cli/extensions.ts';
 import { UNSUPPORTED_REQUEST_MESSAGES } from '../../../src/layers/clients/messages.ts';
 
 test('the basic and full servers word their refusals of unsupported requests identically', () => {
-  assert.deepEqual(Object.fromEntries(EXTENSION_REQUEST_REFUSALS), UNSUPPORTED_REQUEST_MESSAGES);
+  const { transfer: _ofPartOne, ...refusals } = UNSUPPORTED_REQUEST_MESSAGES;
+  assert.deepEqual(Object.fromEntries(EXTENSION_REQUEST_REFUSALS), refusals);
 });

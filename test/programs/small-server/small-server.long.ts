@@ -13,6 +13,7 @@ import {
   client,
   prepareCluster,
   run,
+  sendBytes,
   startProgram,
   temporaryDirectory,
 } from '../../support/processes.ts';
@@ -70,6 +71,8 @@ suite('The small server', { concurrency: 3 }, () => {
     await cluster.waitFor('A to learn', () => cluster.server('A').state?.currentValue === 'hello');
     await first.waitForOutput(/saved #2/);
     assert.match(first.stdout, /←cl .*"hello".*saved #1.*→AB .*"prepare".*←A {2}.*"promise"/s);
+    await sendBytes(cluster.server('C').port, Uint8Array.of(2, 0, 0, 0, 0, 0, 0, 0, 0));
+    await first.waitForOutput(/^←cl ignored: not JSON.{0,59}$/m);
 
     await cluster.server('A').kill();
     await cluster.propose('C', 'alone');

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { type ChainState, LINK_KINDS, type LinkKind, type UpdateLink } from '../../../src/chain.ts';
+import { type ChainState, LINK_KINDS } from '../../../src/chain.ts';
 import { compareProposalIds, Proposer, quorumOf } from '../../../src/composable-paxos.ts';
 import { fastQuorumSlack } from '../../../src/epaxos/instance.ts';
 import { listFiles } from '../../../src/io/cli/list-files.ts';
@@ -44,9 +44,9 @@ test("the servers' quorums, order of ids and lease times agree with the specific
 });
 
 test('invariant 9 reports an applyLink that loses an update, even if no client reads', (t) => {
-  const story = 'cluster A B C\n\nstart A B C\n\nsubmit A hello\n\ndeliver all\n';
+  const story = 'cluster A B C\n\nstart A B C\n\nrequest A c1 hello\n\ndeliver all\n';
   assert.deepEqual(executeStory(story).violations, []);
-  t.mock.method(LINK_KINDS.update as LinkKind<UpdateLink>, 'apply', (chain: ChainState) => chain);
+  t.mock.method(LINK_KINDS.request ?? assert.fail(), 'apply', (chain: ChainState) => chain);
   assert.match(executeStory(story).violations[0]?.why ?? '', /value null instead of "hello"$/);
 });
 
