@@ -82,7 +82,8 @@ export function QueueDraining<TBase extends Constructor<ReplicatedValue>>(Base: 
     }
 
     protected reasonToRefuse(): Refusal | null {
-      return this.#isStopping ? { why: 'this server is stopping', master: null } : null;
+      if (this.#isStopping) return { why: 'this server is stopping', master: null };
+      return null;
     }
 
     override stop(): void {
