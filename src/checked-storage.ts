@@ -34,8 +34,7 @@ export class CheckedStorage implements Storage {
   #failure: { readonly error: unknown } | null = null;
 
   constructor(storage: Storage, owner: Owner) {
-    this.#storage = sealedStorages.get(storage) ?? storage;
-    sealedStorages.delete(storage);
+    this.#storage = unsealStorage(storage);
     this.#owner = owner;
   }
 
@@ -115,7 +114,7 @@ export function layerError(what: string): LayerError {
   return error;
 }
 
-/** The storage behind each seal, until a `CheckedStorage` takes it. */
+/** The storage behind each seal, until `unsealStorage` takes it. */
 const sealedStorages = new WeakMap<Storage, Storage>();
 
 /**
@@ -126,6 +125,13 @@ export function sealStorage(storage: Storage): Storage {
   const sealed = { ...NO_STORAGE };
   sealedStorages.set(sealed, storage);
   return sealed;
+}
+
+/** Takes the real storage out of a seal, once. Only the base class and planted bugs may do so. */
+export function unsealStorage(storage: Storage): Storage {
+  const real = sealedStorages.get(storage) ?? storage;
+  sealedStorages.delete(storage);
+  return real;
 }
 
 /** Returns a copy of the environment in which the storage only throws. */

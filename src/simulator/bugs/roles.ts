@@ -5,6 +5,7 @@
  */
 
 import type { Link } from '../../chain.ts';
+import { unsealStorage } from '../../checked-storage.ts';
 import {
   type AcceptedMessage,
   type AcceptMessage,
@@ -89,7 +90,8 @@ class DoubleCountingLearner extends Learner<Link> {
 
 /** Wraps an environment so that each save is delayed until the next datagram has been sent. */
 function saveAfterSending(environment: Environment): Environment {
-  const { messenger, storage } = environment;
+  const { messenger } = environment;
+  const storage = unsealStorage(environment.storage);
   let unsaved: Parameters<typeof storage.save>[0] | null = null;
   return {
     clock: environment.clock,

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import type { Link } from '../../../src/chain.ts';
-import { CheckedStorage } from '../../../src/checked-storage.ts';
+import { unsealStorage } from '../../../src/checked-storage.ts';
 import type { AcceptorState, Uid } from '../../../src/composable-paxos.ts';
 import { PaxosInstance, Proposer } from '../../../src/composable-paxos.ts';
 import type { Environment } from '../../../src/environment.ts';
@@ -89,13 +89,13 @@ function plainValueStalls(Base: ReplicaClass): ReplicaClass {
 function swallowedSave(Base: ReplicaClass): ReplicaClass {
   return class SwallowedSave extends Base {
     constructor(uid: Uid, uids: readonly Uid[], environment: Environment) {
-      const storage = new CheckedStorage(environment.storage, { uid, knownServers: uids });
+      const storage = unsealStorage(environment.storage);
       const save: typeof storage.save = (state) => {
         try {
           storage.save(state);
         } catch {}
       };
-      super(uid, uids, { ...environment, storage: { load: () => storage.load(), save } });
+      super(uid, uids, { ...environment, storage: { load: storage.load, save } });
     }
   };
 }
