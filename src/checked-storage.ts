@@ -34,8 +34,7 @@ export class CheckedStorage implements Storage {
   #failure: { readonly error: unknown } | null = null;
 
   constructor(storage: Storage, owner: Owner) {
-    this.#storage = sealedStorages.get(storage) ?? storage;
-    sealedStorages.delete(storage);
+    this.#storage = unsealStorage(storage);
     this.#owner = owner;
   }
 
@@ -115,7 +114,7 @@ export function layerError(what: string): LayerError {
   return error;
 }
 
-/** The storage behind each seal, until a `CheckedStorage` takes it. */
+/** The storage behind each seal, until `unsealStorage` takes it. */
 const sealedStorages = new WeakMap<Storage, Storage>();
 
 /**
@@ -128,9 +127,16 @@ export function sealStorage(storage: Storage): Storage {
   return sealed;
 }
 
+/** Takes the real storage out of a seal, once. Only the base class and planted bugs may do so. */
+export function unsealStorage(storage: Storage): Storage {
+  const real = sealedStorages.get(storage) ?? storage;
+  sealedStorages.delete(storage);
+  return real;
+}
+
 /** Returns a copy of the environment in which the storage only throws. */
 export function withoutStorage(environment: Environment): LayerEnvironment {
-  if (environment === undefined) throw new LayerError(NO_ENVIRONMENT_MESSAGE);
+  if (environment === undefined) throw noEnvironmentError();
   const copy: Environment = {
     ...environment,
     // The members of a class are not copied by a spread.
@@ -141,6 +147,15 @@ export function withoutStorage(environment: Environment): LayerEnvironment {
     storage: NO_STORAGE,
   };
   return copy;
+}
+
+/** The stack has a frame for each class, so the default ten frames may miss the faulty one. */
+function noEnvironmentError(): LayerError {
+  const { stackTraceLimit } = Error;
+  Reflect.set(Error, 'stackTraceLimit', 30);
+  const error = new LayerError(NO_ENVIRONMENT_MESSAGE);
+  Reflect.set(Error, 'stackTraceLimit', stackTraceLimit);
+  return error;
 }
 
 /** Explains the rule to a layer that was not type-checked. */

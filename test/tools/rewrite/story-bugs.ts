@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import type { Link } from '../../../src/chain.ts';
+import { unsealStorage } from '../../../src/checked-storage.ts';
 import type { AcceptorState, Uid } from '../../../src/composable-paxos.ts';
 import { PaxosInstance, Proposer } from '../../../src/composable-paxos.ts';
 import type { Environment } from '../../../src/environment.ts';
@@ -88,7 +89,7 @@ function plainValueStalls(Base: ReplicaClass): ReplicaClass {
 function swallowedSave(Base: ReplicaClass): ReplicaClass {
   return class SwallowedSave extends Base {
     constructor(uid: Uid, uids: readonly Uid[], environment: Environment) {
-      const { storage } = environment;
+      const storage = unsealStorage(environment.storage);
       const save: typeof storage.save = (state) => {
         try {
           storage.save(state);
