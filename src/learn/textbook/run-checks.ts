@@ -1,5 +1,6 @@
 /** The checks of a random run. What is really chosen comes from the ledger, not from a server. */
 import type { Outcome } from '../../layers/clients/session.ts';
+import { formatCommand } from './harm.ts';
 import { Ledger } from './ledger.ts';
 import { clientValue } from './log-clients.ts';
 import type { LogReplica } from './log-replica.ts';
@@ -15,8 +16,6 @@ export class Harm extends Error {
     this.slot = slot;
   }
 }
-
-const quote = (command: Command) => (command === NO_OP ? 'a no-op' : `"${clientValue(command)}"`);
 
 export class RunChecks {
   readonly ledger: Ledger;
@@ -47,16 +46,16 @@ export class RunChecks {
       if (this.ledger.valuesIn(slot).includes(command)) continue;
       throw new Harm(
         slot,
-        `${uid} learns ${quote(command)} in slot ${slot}, where it is not chosen.`,
+        `${uid} learns ${formatCommand(command)} in slot ${slot}, where it is not chosen.`,
       );
     }
     const effects = this.#effects.entries();
     for (const [command, slot] of replica.clients.executed) {
       const [expected, expectedSlot = this.#prefixLength + 1] = effects.next().value ?? [];
       if (command !== expected)
-        throw new Harm(expectedSlot, `${uid} applies ${quote(command)} out of turn.`);
+        throw new Harm(expectedSlot, `${uid} applies ${formatCommand(command)} out of turn.`);
       if (slot !== expectedSlot)
-        throw new Harm(expectedSlot, `${uid} applies ${quote(command)} twice.`);
+        throw new Harm(expectedSlot, `${uid} applies ${formatCommand(command)} twice.`);
     }
   }
 
@@ -92,12 +91,12 @@ export class RunChecks {
   #checkDecisions(): void {
     const { ledger } = this;
     for (const { slot, value } of ledger.decisions.slice(this.#decisionCount)) {
-      const values = ledger.valuesIn(slot).map(quote);
+      const values = ledger.valuesIn(slot).map(formatCommand);
       if (values.length > 1) {
         throw new Harm(slot, `Two values are chosen in slot ${slot}: ${values.join(' and ')}.`);
       }
       if (value !== NO_OP && !this.isAnswered.has(clientValue(value))) {
-        throw new Harm(slot, `${quote(value)} is chosen, but no client has sent it.`);
+        throw new Harm(slot, `${formatCommand(value)} is chosen, but no client has sent it.`);
       }
     }
     this.#decisionCount = ledger.decisions.length;
