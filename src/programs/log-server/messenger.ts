@@ -12,6 +12,8 @@ import { clusterName, type Reply } from '../../messages.ts';
 import type { LogOptions } from './options.ts';
 
 export class LogMessenger {
+  /** Called for each message to (`→`) or from (`←`) a peer, before it can be lost or handled. */
+  onMessage: (arrow: '→' | '←', peer: Uid, message: Message) => void = () => {};
   readonly #socket: Socket;
   readonly #options: LogOptions;
   /** Every message carries it, so that no other kind of server takes our prepare for its own. */
@@ -42,6 +44,7 @@ export class LogMessenger {
     if (peer !== undefined) {
       const isOurs = fields['cluster'] === this.#clusterName && isLogMessage(fields, uids);
       if (!isOurs) return `${peer} is not a log server of this cluster`;
+      this.onMessage('←', peer, fields);
       return void replica.receive(peer, fields);
     }
     const decoded = 'fields' in parsed ? decodeFields(fields, uids, null) : parsed;
@@ -54,6 +57,7 @@ export class LogMessenger {
 
   send(to: Uid, message: Message): void {
     const { cluster, faults, isLost } = this.#options;
+    this.onMessage('→', to, message);
     if (message.type === 'accept' && isLost(message.slot, to)) return;
     if (Math.random() < faults.drop) return;
     const transmit = () =>

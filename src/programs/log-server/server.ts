@@ -33,6 +33,7 @@ await runProgram(async (args) => {
     onChange: () => terminal.update(),
   });
   const terminal: LogTerminal = new LogTerminal(replica);
+  if (options.isVerbose) messenger.onMessage = (...line) => terminal.printMessage(...line);
   if (file.tornText !== '') terminal.print('disk', 'a crash has torn the last save: it is dropped');
   process.on('uncaughtException', (error) => process.exit(printFatalError(error))); // a failed save
   messenger.listen(replica, (why) => terminal.print('drop', why));

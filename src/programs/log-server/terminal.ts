@@ -1,8 +1,10 @@
-/** Prints what has changed in a log server: its role, and its row of slots. */
+/** Prints what has changed in a log server: its role and its row of slots, and on request its messages. */
 import chalk from 'chalk';
+import type { Uid } from '../../composable-paxos.ts';
 import type { LogReplica } from '../../learn/textbook/log-replica.ts';
 import { formatRow, formatValue, ROW_LEGEND } from '../../learn/textbook/log-row.ts';
-import { NO_OP } from '../../learn/textbook/textbook-log.ts';
+import { describeMessage } from '../../learn/textbook/narrator.ts';
+import { type Message, NO_OP } from '../../learn/textbook/textbook-log.ts';
 import { formatTime, LINE_COLUMNS } from '../../trace/line.ts';
 import { printable, shorten } from '../../trace/printable.ts';
 import { formatId } from '../../trace/text-providers.ts';
@@ -30,14 +32,29 @@ export class LogTerminal {
     this.#wasLeading = isLeading;
     this.#rowTimer ??= setTimeout(() => {
       this.#rowTimer = null;
-      this.print('log', formatRow(this.#replica, this.#room));
+      this.#printLines('log', formatRow(this.#replica, this.#room));
     }, ROW_DELAY_MS);
   }
 
-  print(topic: string, text: string, style = (line: string) => line): void {
+  print(topic: string, text: string, style?: (line: string) => string): void {
+    this.#printLines(topic, [text], style);
+  }
+
+  /** Prints a message that this server has sent (`→`) or received (`←`). */
+  printMessage(arrow: '→' | '←', peer: Uid, message: Message): void {
+    const slot = 'slot' in message ? `#${message.slot}` : '';
+    const fields = `${message.type.padEnd(8)} ${formatId(message.proposalId)} ${slot.padEnd(3)}`;
+    const text = printable(`${fields} ${describeMessage(message)}`);
+    console.log(this.#prefix(arrow + peer) + chalk.dim(text));
+  }
+
+  #printLines(topic: string, lines: readonly string[], style = (line: string) => line): void {
+    const text = lines.join('\n');
     if (this.#printed.get(topic) === text) return;
     this.#printed.set(topic, text);
-    console.log(this.#prefix(topic) + style(shorten(printable(text), this.#room)));
+    const prefix = this.#prefix(topic);
+    const styled = lines.map((line) => style(shorten(printable(line), this.#room)));
+    console.log(prefix + styled.join(`\n${' '.repeat(prefix.length)}`));
   }
 
   #describeRole(): string {

@@ -84,7 +84,17 @@ test('a command that two leaders have put into the log takes effect in its first
   assert.deepEqual(replies, [
     { type: 'chosen', requestId: '0123456789abcdef-1-1', instanceNumber: 1 },
   ]);
-  assert.equal(formatRow(replica, 80), '1:plum★ 2:(plum)★');
+  assert.deepEqual(formatRow(replica, 80), ['1:plum★ 2:[plum]★']);
+});
+
+test('formatRow gives an open entry its id, and wraps at most three lines', () => {
+  const { replica, lead, request, acceptAtB } = createServer();
+  lead();
+  for (let number = 1; number <= 3; number += 1) request(number, 'fig');
+  acceptAtB(2);
+  assert.deepEqual(formatRow(replica, 20), ['1:fig(1.A) 2:fig★', '3:fig(1.A)']);
+  for (let number = 4; number <= 9; number += 1) request(number, 'fig');
+  assert.deepEqual(formatRow(replica, 24).slice(2), ['5:fig(1.A) 6:fig(1.A) 7…']);
 });
 
 test('a follower saves before it answers, and points a client to the leader', () => {
