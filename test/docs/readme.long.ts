@@ -19,7 +19,7 @@ import { projectUrl } from '../support/project.ts';
 
 const TERMINAL_LINE = /^[0-9]{2}:[0-9]{2}\.[0-9]{3} [A-Z] /;
 /** The lines of the textbook log's server, which `log-server.long.ts` checks. */
-const LOG_SERVER_LINE = /^\S+ [A-Z] (?:role|log|adopt|no-op) /;
+const LOG_SERVER_LINE = /^\S+ [A-Z] (?:role|log|adopt|no-op|[←→][A-Z] {4,}\w+) /;
 
 /** Normalizes a terminal line by masking times, values, server names and numbers. */
 function normalizeLine(line: string): string {

@@ -58,7 +58,7 @@ const HOSTS = {
 } as const;
 
 /** A fragment that opens the playground, such as `lesson=orphan`. The site's build checks these. */
-const PLAYGROUND_FRAGMENT = /=|^(?:play|free)$/;
+const PLAYGROUND_FRAGMENT = /=|^(?:play|free|live)$/;
 
 for (const [host, options] of quickSample(Object.entries(HOSTS), 2)) {
   test(`${host} renders the book with no warning, altered code or dead link`, async () => {

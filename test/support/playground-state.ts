@@ -23,7 +23,12 @@ export const CATALOGUE: Catalogue = {
 /** Opens a URL fragment, given without the `#`. */
 export async function openFragment(fragment: string): Promise<Playground> {
   const route = await parseFragment(fragment);
-  if (route === null || route.kind === 'invent' || route.kind === 'lessons') {
+  if (
+    route === null ||
+    route.kind === 'invent' ||
+    route.kind === 'lessons' ||
+    route.kind === 'live'
+  ) {
     throw new Error(`#${fragment} names no run`);
   }
   return openRoute(route, CATALOGUE);

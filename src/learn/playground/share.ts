@@ -16,6 +16,7 @@
  *   so that 200 commands fit into a URL that any browser or chat program accepts.
  * - `#invent=…`: the page "Invent it", where the user designs a consensus protocol. The value is a
  *   tutorial step, or the user's four design choices, such as `yes,always,one,own`.
+ * - `#live`: the live log. `#live=…` names one of its scripts, or holds a run of it.
  *
  * The `kind` of a parsed route is the keyword of its fragment.
  */
@@ -40,6 +41,7 @@ export type RunRoute =
 export type PlaygroundRoute =
   | RunRoute
   | { readonly kind: 'invent'; readonly name: string }
+  | { readonly kind: 'live'; readonly text: string }
   | { readonly kind: 'lessons' };
 
 /** What the page shows, in a form that a URL can hold. */
@@ -94,7 +96,8 @@ export async function parseFragment(rawFragment: string): Promise<PlaygroundRout
   if (fragment === 'free' || fragment === 'play' || fragment === 'lessons') {
     return { kind: fragment };
   }
-  // The text after `invent=` is not validated here. The page reports it if it is invalid.
+  // The texts after `live=` and `invent=` are not validated here. Their pages report errors.
+  if (/^live(?:=|$)/.test(fragment)) return { kind: 'live', text: fragment.slice('live='.length) };
   const [, stepOrDesign] = /^invent=(.*)$/s.exec(fragment) ?? [];
   if (fragment.startsWith('invent'))
     return { kind: 'invent', name: stepOrDesign?.slice(0, MAX_NAME_LENGTH) ?? '' };

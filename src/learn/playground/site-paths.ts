@@ -5,9 +5,9 @@ export const PLAYGROUND_PAGE = 'playground.html';
 
 /** The query parameter with which the book names the place to return to, as `PAGE#ID`. */
 export const RETURN_PARAMETER = 'from';
-/** The query parameter that makes the playground show only "Invent it", for a frame in the book. */
+/** The query parameter that makes the playground show only one page, for a frame in the book. */
 export const EMBEDDED_PARAMETER = 'embedded';
-/** The message that this frame posts when the reader has finished. It also posts its fragment. */
+/** The message that "Invent it" posts from its frame at the end. A frame also posts its fragment. */
 export const INVENTED_MESSAGE = 'invented';
 
 /** The URL of the book, relative to the playground, when both are in the same site. */

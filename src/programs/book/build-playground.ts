@@ -1,6 +1,7 @@
 /** Builds the playground, an interactive Paxos simulator, as one self-contained HTML page. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { BuildOptions } from 'esbuild';
 import { build } from '../../io/browser/bundler.ts';
 import { serverClassesPlugin } from '../../io/browser/server-classes.ts';
 import { listFiles } from '../../io/cli/list-files.ts';
@@ -8,6 +9,7 @@ import { renderPlaygroundHtml } from '../../learn/app/page-html.ts';
 import { compressText } from '../../learn/playground/compression.ts';
 import { checkLesson } from '../../learn/playground/lesson.ts';
 import { formatScript, type NamedStory, parseScript } from '../../learn/playground/script.ts';
+import { BROKEN_SERVERS_MODULE, brokenServersPlugin } from './broken-servers.ts';
 
 const PROJECT = join(import.meta.dirname, '..', '..', '..');
 const STORIES = join(PROJECT, 'test', 'stories');
@@ -26,9 +28,13 @@ export async function buildPlayground(
   bookUrl: string | null = null,
   storyToOpen?: NamedStory,
 ): Promise<string> {
-  const program = await compressText(await bundle('app/main.ts'));
+  const program = await compressText(
+    await bundle('app/main.ts', { inject: [BROKEN_SERVERS_MODULE] }),
+  );
   // The page contains a small boot script, which decompresses and starts the program.
-  const boot = await bundle('playground/page/boot.ts', { PACKED_PROGRAM: JSON.stringify(program) });
+  const boot = await bundle('playground/page/boot.ts', {
+    define: { PACKED_PROGRAM: JSON.stringify(program) },
+  });
   const stories = { lessons: readStories(LESSONS), stories: readStories(STORIES), storyToOpen };
   const parts = {
     style: await bundle('playground/style/playground.css'),
@@ -39,7 +45,10 @@ export async function buildPlayground(
   return renderPlaygroundHtml(parts, previewImageUrl, bookUrl);
 }
 
-async function bundle(file: string, define: Record<string, string> = {}): Promise<string> {
+async function bundle(
+  file: string,
+  options: Pick<BuildOptions, 'define' | 'inject'> = {},
+): Promise<string> {
   const { outputFiles } = await build({
     entryPoints: [join(PROJECT, 'src/learn', file)],
     bundle: true,
@@ -50,8 +59,8 @@ async function bundle(file: string, define: Record<string, string> = {}): Promis
     format: 'iife',
     target: TARGETS,
     legalComments: 'none',
-    define,
-    plugins: [serverClassesPlugin(PROJECT)],
+    ...options,
+    plugins: [serverClassesPlugin(PROJECT), brokenServersPlugin(PROJECT)],
   });
   return outputFiles[0]?.text ?? '';
 }

@@ -33,7 +33,7 @@ export function readLogOptions(args: readonly string[]) {
     .option('--delay <MIN-MAX>', 'delay datagrams to peers, in milliseconds', '0-0')
     .option('--drop <P>', 'drop a datagram to a peer with this probability', '0')
     .option('--lose <SLOT...>', 'drop every accept for these slots; 7:B means only those to B')
-    .option('-v, --verbose', 'also print each message to or from a peer')
+    .option('-v, --verbose', 'also print the messages to and from peers, without repeats')
     .addHelpText('after', EXAMPLES);
   const [name = ''] = parseArguments(command, args);
   const flags = command.opts();

@@ -12,11 +12,14 @@ import { formatId } from '../../trace/text-providers.ts';
 const TOPIC_COLUMNS = 6;
 /** The changes of this long share one row, so that a burst does not scroll the screen. */
 const ROW_DELAY_MS = 100;
+const MAX_REMEMBERED_MESSAGES = 10_000;
 
 export class LogTerminal {
   readonly #replica: LogReplica;
   /** The last text under each topic, which is not printed again. */
   readonly #printed = new Map<string, string>();
+  /** Heartbeats and their repeats would scroll all else off the screen. */
+  readonly #printedMessages = new Set<string>();
   #wasLeading = false;
   #rowTimer: NodeJS.Timeout | null = null;
 
@@ -40,11 +43,15 @@ export class LogTerminal {
     this.#printLines(topic, [text], style);
   }
 
-  /** Prints a message that this server has sent (`→`) or received (`←`). */
+  /** Prints a message that this server has sent (`→`) or received (`←`), unless it is a repeat. */
   printMessage(arrow: '→' | '←', peer: Uid, message: Message): void {
     const slot = 'slot' in message ? `#${message.slot}` : '';
     const fields = `${message.type.padEnd(8)} ${formatId(message.proposalId)} ${slot.padEnd(3)}`;
     const text = printable(`${fields} ${describeMessage(message)}`);
+    const key = arrow + peer + text;
+    if (this.#printedMessages.has(key)) return;
+    if (this.#printedMessages.size >= MAX_REMEMBERED_MESSAGES) this.#printedMessages.clear();
+    this.#printedMessages.add(key);
     console.log(this.#prefix(arrow + peer) + chalk.dim(text));
   }
 

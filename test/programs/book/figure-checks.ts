@@ -276,12 +276,11 @@ export function testFigureLayout(open: Open, fileUrl: UrlOf): void {
 }
 
 export function testFirstScreens(open: Open, fileUrl: UrlOf): void {
-  test('the front page and chapter 1 show a round on their first screen', async (t) => {
+  test('the first screen has the live log on the front page, and a round in chapter 1', async (t) => {
     const page = await open(t, 'about:blank');
     const round = 'img[src$="round-light.svg"]';
     for (const [path, selector] of [
-      ['index.html', round],
-      ['index.html', 'pre:has-text("npm test")'],
+      ['index.html', 'iframe.live-log'],
       [`${TUTORIAL}/three-servers.html`, round],
     ] as const) {
       await page.goto(fileUrl(path));

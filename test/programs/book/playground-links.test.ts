@@ -5,6 +5,8 @@ import { listFiles } from '../../../src/io/cli/list-files.ts';
 import { ALL_DESIGNS, formatDesign } from '../../../src/learn/invent/designs.ts';
 import { GOALS } from '../../../src/learn/playground/goals.ts';
 import { LESSON_FOLLOW_UPS, lessonSlug } from '../../../src/learn/playground/lesson-follow-ups.ts';
+import { RULE_NAMES } from '../../../src/learn/textbook/live/rules.ts';
+import { MOMENTS, withoutRule } from '../../../src/learn/textbook/live/scripts.ts';
 import { findBug } from '../../../src/simulator/bugs/all.ts';
 import { PROSE, readBookFile } from '../../support/book.ts';
 import { STORY_NAMES } from '../../support/diagram-inputs.ts';
@@ -17,11 +19,14 @@ const EXISTS: Readonly<Record<string, (name: string) => boolean>> = {
   goal: isGoal,
   at: (name) => STORY_NAMES.includes(name),
   break: (name) => findBug(name) !== null,
+  live: (name) => [...Object.keys(MOMENTS), ...RULE_NAMES.map(withoutRule), 'v1/'].includes(name),
   invent: (name) => name.startsWith('tour') || ALL_DESIGNS.map(formatDesign).includes(name),
 };
 
 test('every place in the playground that the book names exists', () => {
-  const places = [...PROSE.matchAll(/#(lesson|exercise|goal|at|break|invent)=([a-z\d][\w,/-]*)/g)];
+  const places = [
+    ...PROSE.matchAll(/#(lesson|exercise|goal|at|break|invent|live)=([a-z\d][\w,/-]*)/g),
+  ];
   const unknown = places.filter(([, kind = '', name = '']) => !EXISTS[kind]?.(name));
   assert.deepEqual(
     unknown.map(([place]) => place),

@@ -50,9 +50,9 @@ async function reachRaggedLogs(t: TestContext) {
     const first = await client(cluster, ...three, ...PATIENT);
     assertPrints(first, /^"plum": .* instance 1,.*\n"pear": .* 2,.*\n"fig": .* 3,.*\n$/);
     const second = startProgram(t, 'client.ts', [...five, '--cluster', cluster.clusterFile]);
-    await a.waitForOutput(/ 4:lime 5:kiwi★ 6:sloe 7:date★ 8:yuzu★\n/);
-    await b.waitForOutput(/3:fig★ 4:_ 5:kiwi 6:_ 7:date 8:yuzu\n/);
-    await c.waitForOutput(/3:fig★ 4:_ 5:kiwi\n/);
+    await a.waitForOutput(/ 4:lime\(1.A\) 5:kiwi★ 6:sloe\(1.A\) 7:date★ 8:yuzu★\n/);
+    await b.waitForOutput(/3:fig★ 4:_ 5:kiwi\(1.A\) 6:_ 7:date\(1.A\) 8:yuzu\(1.A\)\n/);
+    await c.waitForOutput(/3:fig★ 4:_ 5:kiwi\(1.A\)\n/);
     return { cluster, a, b, c, second };
   };
   const elections = [b, c].map((server) => server.waitForOutput(/I ask for/).then(() => null));
@@ -71,6 +71,9 @@ suite('The log server', { concurrency: 3 }, () => {
 
     const again = start(t, cluster, RESTART_OF_A);
     await again.waitForOutput(/4:no-op★ 5:kiwi★ 6:no-op★ 7:date★ 8:yuzu★ 9:\w+★ 10:\w+★\n/);
+    assert.match(again.stdout, /←[BC] +commit .* my commit index is.* 4:lime\(1.A\)/s);
+    const requests = again.stdout.match(/→[BC] +behind .* I lack the value of #1\n/g) ?? [];
+    assert.equal(new Set(requests).size, Math.max(1, requests.length));
     assert.doesNotMatch(again.stdout, /4:lime★/);
   });
 

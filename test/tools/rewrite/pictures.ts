@@ -8,6 +8,7 @@ import { CHAPTERS, parseListings, readBookFile } from '../../support/book.ts';
 import { eventsOfStory } from '../../support/diagram-inputs.ts';
 import type { DerivedFile } from './derived-file.ts';
 import { drawGameFigure } from './game-figure.ts';
+import { drawLiveFigure } from './live-figure.ts';
 import { drawRoundFigure } from './round-figure.ts';
 import { drawStoryFigure } from './story-figure.ts';
 
@@ -28,7 +29,8 @@ export function listPictures(): DerivedFile[] {
     };
   });
   const round = inBothThemes('src/docs/pictures/round', drawRoundFigure);
-  return [...golden, ...round, ...CHAPTERS.flatMap(picturesOn)];
+  const live = inBothThemes('src/docs/pictures/moving/live-log', drawLiveFigure);
+  return [...golden, ...round, ...live, ...CHAPTERS.flatMap(picturesOn)];
 }
 
 function picturesOn(page: string): DerivedFile[] {

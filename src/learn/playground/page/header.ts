@@ -59,6 +59,7 @@ export function headerView(app: Controller, share: () => void): Node[] {
         'select',
         { 'data-key': 'contents', 'aria-label': 'lesson, exercise or story', onchange },
         option('invent', 'Invent it'),
+        option('live', 'The live log'),
         option(isExpert ? 'free' : 'play', 'Free play'),
         lesson?.slug === null && option(selected, 'A shared run'),
         group('Lessons', lessonOptions),

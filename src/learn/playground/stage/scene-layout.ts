@@ -9,9 +9,10 @@ import type { Scene, SceneMessage } from './scene.ts';
 
 /**
  * How messages are drawn. `calm` shows the text of only the next message to arrive, and draws the
- * others as small markers. `full` lets the user select any message.
+ * others as small markers. `full` lets the user select any message. `live` draws small round cards
+ * and nothing else, and leaves the messages to `TravellingMessages`.
  */
-export type Density = 'calm' | 'full';
+export type Density = 'calm' | 'full' | 'live';
 
 /** The sizes for a stage, in pixels. */
 export interface Plan {
@@ -19,9 +20,9 @@ export interface Plan {
    * A `full` stage shows its messages in `stacks` beside their connections. If it is small, it draws
    * markers instead, and lists the messages in a `tray` below the scene.
    */
-  readonly messages: 'calm' | 'stacks' | 'tray';
+  readonly messages: 'calm' | 'stacks' | 'tray' | 'none';
   /** The CSS class that decides how much a card shows. */
-  readonly sizeClass: 'wide' | 'large' | 'medium' | 'small';
+  readonly sizeClass: 'wide' | 'large' | 'medium' | 'small' | 'round';
   readonly cardWidth: number;
   /** The width of the `calm` next message. */
   readonly messageWidth: number;
@@ -59,6 +60,7 @@ const SMALL_STAGE: Size = { width: 480, height: 340 };
 const MAX_RING: Size = { width: 760, height: 590 };
 /** A `calm` stage of this height has room for the largest cards. */
 const WIDE_CARDS_STAGE_HEIGHT_PX = 470;
+const ROUND_CARD_PX = { min: 42, max: 112 };
 const MARGIN_PX = 5;
 /** What `placeBeside` needs above and below a box. */
 const CLEARANCE_PX = 10;
@@ -75,6 +77,11 @@ export function isSmall({ width, height }: Size): boolean {
 }
 
 export function planScene(serverCount: number, stage: Size, density: Density): Plan {
+  if (density === 'live') {
+    const fitting = Math.min(stage.width, 1.4 * stage.height) / (serverCount > 3 ? 4.8 : 4);
+    const cardWidth = Math.round(Math.max(ROUND_CARD_PX.min, Math.min(ROUND_CARD_PX.max, fitting)));
+    return { messages: 'none', sizeClass: 'round', cardWidth, messageWidth: 0 };
+  }
   const fullMessages = isSmall(stage) ? 'tray' : 'stacks';
   const messages = density === 'calm' && serverCount <= 3 ? 'calm' : fullMessages;
   const isWide =
@@ -99,6 +106,7 @@ function widthOfRing(stageWidth: number): number {
 
 /** Returns how far apart two cards must be: either side by side, or one above the other. */
 function gapsOf(messages: Plan['messages'], serverCount: number, messageHeight = 0): Size {
+  if (messages === 'none') return { width: MARGIN_PX, height: 0 };
   if (messages === 'calm') {
     // The gap stays while no message is next, so that the picture does not jump.
     const height = Math.max(CALM_MESSAGE_HEIGHT_PX, messageHeight) + CLEARANCE_PX;
@@ -136,7 +144,8 @@ export function layOutScene(scene: Scene, plan: Plan, measures: Measures): Scene
       size,
     );
     occupied.push(...stacks.stacks, ...(stacks.overflow ? [stacks.overflow.at] : []));
-    const cuts = placeCutLabels(scene, place);
+    // On a `live` stage, labels would be in the way of the messages.
+    const cuts = plan.messages === 'none' ? new Map() : placeCutLabels(scene, place);
     const markers = plan.messages === 'stacks' ? [] : placeMarkers(scene, plan, cards, place);
     return { ...size, ...stacks, cards, nextMessage, cuts, markers };
   }

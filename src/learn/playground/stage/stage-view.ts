@@ -31,6 +31,7 @@ import {
   layOutScene,
   type MessageMarker,
   planScene,
+  type SceneLayout,
 } from './scene-layout.ts';
 
 /** The attributes and listeners for each kind of element. One without them is not interactive. */
@@ -48,13 +49,13 @@ export interface StageHandlers {
 /** The tray has room for three rows of three. */
 const TRAY_CELLS = 9;
 
-/** Renders a scene into `container`, which must be a column of flex items. */
+/** Renders a scene into `container`, which must be a column of flex items. Returns its layout. */
 export function drawStage(
   container: HTMLElement,
   scene: Scene,
   density: Density = 'calm',
   handlers: StageHandlers = {},
-): void {
+): SceneLayout {
   replaceContent(container);
   const size = sizeOf(container);
   const plan = planScene(scene.servers.length, size, density);
@@ -69,10 +70,10 @@ export function drawStage(
   const picture = h(
     'div',
     { class: isSmall(size) ? 'picture compact' : 'picture' },
-    chosenStripView(scene, size),
+    density !== 'live' && chosenStripView(scene, size),
     scene.alarm !== null && h('p.violation-banner', { role: 'alert' }, scene.alarm),
     area,
-    legendView(scene, inBothGroups, plan.messages === 'calm'),
+    density !== 'live' && legendView(scene, inBothGroups, plan.messages === 'calm'),
   );
   container.append(picture, plan.messages === 'tray' ? trayView(scene, handlers) : '');
 
@@ -95,9 +96,10 @@ export function drawStage(
     ...layout.markers.map((marker) => markerView(scene, marker, handlers)),
     ...layout.stacks.map((stack) => stackView(scene, stack, layout.isBrief, handlers)),
   );
-  if (layout.overflow === null) return;
+  if (layout.overflow === null) return layout;
   const counter = counterView(layout.overflow.messages, 'others', ' more', handlers);
   place(area.appendChild(counter), layout.overflow.at);
+  return layout;
 }
 
 /** Renders the message that arrives next. */

@@ -65,8 +65,16 @@ export function openShareDialog(url: string, warnings: readonly string[] = []): 
   openCopyDialog('This URL opens what you see now', url, [...shareWarnings(url), ...warnings]);
 }
 
-/** Opens a menu below `anchor`, or as near as the window allows. A click beside it closes it. */
-export function openMenu(title: string, anchor: DOMRect, entries: readonly MenuEntry[]): void {
+/**
+ * Opens a menu below `anchor`, or as near as the window allows. A click beside it closes it.
+ * `heading` stands above the entries.
+ */
+export function openMenu(
+  title: string,
+  anchor: DOMRect,
+  entries: readonly MenuEntry[],
+  heading: Child = null,
+): void {
   const closing = entries.map((entry) => ({
     ...entry,
     act: () => {
@@ -90,7 +98,7 @@ export function openMenu(title: string, anchor: DOMRect, entries: readonly MenuE
   };
   const onclick = ({ target }: Event) => target === menu && dismiss(menu);
   const list = h('div', { role: 'menu', 'aria-label': title }, ...items);
-  const menu = show(h('dialog.menu', { 'aria-label': title, onkeydown, onclick }, list));
+  const menu = show(h('dialog.menu', { 'aria-label': title, onkeydown, onclick }, heading, list));
   const fit = (start: number, room: number) => Math.max(0, Math.min(start, room - MARGIN_PX));
   menu.style.left = `${fit(anchor.left, innerWidth - menu.offsetWidth)}px`;
   menu.style.top = `${fit(anchor.bottom + MARGIN_PX, innerHeight - menu.offsetHeight)}px`;

@@ -78,7 +78,8 @@ function offerPlace(): void {
   };
   update();
   addEventListener('pageshow', update); // Back may restore the page as it was
-  document.querySelector('article h1')?.after(link);
+  const above = document.querySelector('#routes + .ulist') ?? document.querySelector('article h1');
+  above?.after(link);
 }
 
 /** Returns where a stored place, `PAGE` or `PAGE#ANCHOR`, is today. */

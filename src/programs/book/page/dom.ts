@@ -54,3 +54,12 @@ export function revealOnFocus(controls: HTMLElement, context: () => readonly Ele
     if (control !== null) reveal([...context(), control]);
   });
 }
+
+/** Copies the fragment of a frame into the page's URL. */
+export function replaceFragment(hash: string): void {
+  try {
+    history.replaceState(null, '', hash);
+  } catch {
+    // WebKit refuses rapid changes. It then refuses the frame's too, which tries again.
+  }
+}

@@ -3,6 +3,7 @@
 import { PLAYGROUND_PAGE } from '../../../learn/playground/site-paths.ts';
 import { SOURCE_PAGE } from '../site-data.ts';
 import { closestTo, siteUrl } from './dom.ts';
+import { LIVE_FRAGMENT } from './live-log.ts';
 import type { Pane } from './pane.ts';
 
 /**
@@ -17,7 +18,8 @@ const { dataset } = document.documentElement;
 export function redirectToPlayground(): void {
   if (dataset['page'] !== 'README.adoc') return;
   const redirect = () => {
-    if (!PLAYGROUND_FRAGMENT.test(readFragment())) return;
+    // The front page has the live log itself.
+    if (!PLAYGROUND_FRAGMENT.test(readFragment()) || LIVE_FRAGMENT.test(location.hash)) return;
     location.replace(siteUrl(PLAYGROUND_PAGE) + location.hash);
   };
   redirect();

@@ -3,8 +3,8 @@
 import { replaceContent } from '../../../learn/playground/ui/dom.ts';
 import { readStorage, writeStorage } from '../../../learn/playground/ui/storage.ts';
 import type { Screen } from '../../../learn/textbook/game.ts';
+import { drawGrid } from '../../../learn/textbook/grid-view.ts';
 import { h, revealOnFocus } from './dom.ts';
-import { drawGrid } from './grid-view.ts';
 import { loadGame } from './load-data.ts';
 
 /** Puts the game in front of its version in text, which stays if the game cannot be loaded. */

@@ -4,6 +4,7 @@
  * URL has the same fragment as the frame's.
  */
 import { INVENTED_MESSAGE } from '../../../learn/playground/site-paths.ts';
+import { replaceFragment } from './dom.ts';
 
 const INVENT_FRAGMENT = /^#invent(?:=|%(?:25)*3D)/i;
 const END_FRAGMENT = /^#invent=tour\/end\b/;
@@ -35,12 +36,4 @@ export function startInventing(onFinished: () => void): void {
     place = data;
     keepPlace();
   });
-}
-
-function replaceFragment(hash: string): void {
-  try {
-    history.replaceState(null, '', hash);
-  } catch {
-    // WebKit refuses rapid changes. It then refuses the frame's too, which tries again.
-  }
 }

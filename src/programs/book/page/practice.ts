@@ -4,9 +4,9 @@
 import { readStorage, writeStorage } from '../../../learn/playground/ui/storage.ts';
 import type { Practice } from '../../../learn/practice/practice.ts';
 import type { Evidence } from '../../../learn/practice/screen.ts';
+import { drawGrid } from '../../../learn/textbook/grid-view.ts';
 import { h, selectAll } from './dom.ts';
 import { drawGame } from './game.ts';
-import { drawGrid } from './grid-view.ts';
 import { loadPractice } from './load-data.ts';
 
 /** The `localStorage` key for the text of the reader's own problem. */

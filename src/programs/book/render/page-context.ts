@@ -16,7 +16,7 @@ import { relativeUrl } from './html.ts';
 const ABSOLUTE_URL = /^(?:[a-z]+:|\/\/)/i;
 /** Matches the fragment of a place in the playground, such as `#lesson=orphan`. */
 export const PLAYGROUND_PLACE =
-  /#(?:(?:lesson|exercise|goal|break|at|invent)=[\w,:/-]+|play|free)$/;
+  /#(?:(?:lesson|exercise|goal|break|at|invent|live)=[\w,:/-]+|play|free|live)$/;
 const FILE_NAME = /^[\w./-]+\.\w+$/;
 
 export class PageContext {

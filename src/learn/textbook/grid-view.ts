@@ -1,9 +1,9 @@
 /// <reference lib="dom" />
-/** Draws the textbook log as a table of servers by slots, for its game and its stories. */
+/** Draws the textbook log as a table of servers by slots, for its game, stories and live page. */
 
-import type { Cell, Grid, Row } from '../../../learn/textbook/grid.ts';
-import { THEMES } from '../../../trace/diagram/palette.ts';
-import { h } from './dom.ts';
+import { THEMES } from '../../trace/diagram/palette.ts';
+import { h } from '../playground/ui/dom.ts';
+import type { Cell, Grid, Row } from './grid.ts';
 
 export function drawGrid({ caption, columns, currentColumn, rows, notes }: Grid): HTMLElement {
   const uids = rows.filter(({ isServer }) => isServer).map(({ name }) => name);
@@ -16,18 +16,22 @@ export function drawGrid({ caption, columns, currentColumn, rows, notes }: Grid)
     return `--light:${light};--dark:${dark}`;
   };
   const markIfCurrent = (column: number) => (column === currentColumn ? 'current' : null);
-  const drawCell = ({ kind, values, note, proposer }: Cell, column: number) => {
+  const drawCell = ({ kind, values, note, proposer, marks = [] }: Cell, column: number) => {
     const content = [
       ...values.map((value) => h('b', `${value} `)),
       note !== '' && h('small', note),
     ];
     const cell = h('div.cell', { 'data-kind': kind, style: hueOf(proposer) }, ...content);
-    return h('td', { class: markIfCurrent(column) }, cell);
+    return h('td', { class: [markIfCurrent(column) ?? [], marks].flat().join(' ') || null }, cell);
   };
-  const drawRow = ({ name, isServer, status, isCurrent, cells }: Row) => {
+  const drawRow = ({ name, isServer, status, isCurrent, cells, marks = [] }: Row) => {
     const label = isServer ? h('b.server', { style: hueOf(name) }, name) : name;
     const head = h('th', { scope: 'row' }, label, ' ', status !== '' && h('small', status));
-    const classes = [isServer ? 'of-server' : 'summary', ...(isCurrent ? ['current'] : [])];
+    const classes = [
+      isServer ? 'of-server' : 'summary',
+      ...(isCurrent ? ['current'] : []),
+      ...marks,
+    ];
     return h('tr', { class: classes.join(' ') }, head, ...cells.map(drawCell));
   };
   const heads = columns.map((text, column) => {

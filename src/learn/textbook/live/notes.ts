@@ -1,0 +1,242 @@
+/** The sentences of the live log. `Commentary` decides when each is said. */
+import { compareProposalIds, type ProposalId, type Uid } from '../../../composable-paxos.ts';
+import { formatList } from '../../../trace/printable.ts';
+import { formatId } from '../../../trace/text-providers.ts';
+import type { Packet } from '../cluster.ts';
+import { formatCommand } from '../harm.ts';
+import { type Command, type Entry, NO_OP, type Slot } from '../textbook-log.ts';
+import { slotOf } from './traffic.ts';
+
+/** What a note is about, from the least to the most important. */
+export const TOPICS = [
+  'steady',
+  'behind',
+  'answer',
+  'gap',
+  'gap closed',
+  'replaced',
+  'campaign',
+  'step down',
+  'outbid',
+  'takeover',
+  'action',
+  'leftover',
+  'no-op',
+  'misstep',
+  'violation',
+  'harm',
+] as const;
+export type Topic = (typeof TOPICS)[number];
+
+export interface Note {
+  readonly topic: Topic;
+  /** What has happened, and why. */
+  readonly sentence: string;
+  /** The background, for a reader who is new to Multi-Paxos. */
+  readonly detail: string;
+  /** The server and the slot at which to look. */
+  readonly uid?: Uid;
+  readonly slot?: Slot;
+}
+
+/** A server's first phase. */
+export interface Campaign {
+  readonly proposalId: ProposalId;
+  readonly firstSlot: Slot;
+  /** The entries that each promise has reported, up to the one that completed the quorum. */
+  readonly promises: Map<Uid, readonly Entry[]>;
+}
+
+/** A sentence names this many slots, and counts any more. */
+const MAX_NAMED_SLOTS = 4;
+
+/** Returns the reported entry with the highest id in a slot. */
+export function reportedIn(slot: Slot, { promises }: Campaign): Entry | undefined {
+  const entries = [...promises.values()].flat().filter((entry) => entry.slot === slot);
+  return entries.sort((a, b) => compareProposalIds(b.proposalId, a.proposalId))[0];
+}
+
+/** Returns the slots that a takeover must finish: up to the last one that is reported. */
+export function slotsToFinish({ firstSlot, promises }: Campaign): Slot[] {
+  const last = Math.max(0, ...[...promises.values()].flat().map(({ slot }) => slot));
+  return Array.from({ length: last - firstSlot + 1 }, (_, index) => firstSlot + index);
+}
+
+function formatSlotList(slots: readonly Slot[]): string {
+  if (slots.length > MAX_NAMED_SLOTS) return `${slots.length} slots`;
+  return `${slots.length === 1 ? 'slot' : 'slots'} ${formatList(slots.map(String))}`;
+}
+
+export const START: Note = {
+  topic: 'steady',
+  sentence: 'No server leads yet.',
+  detail: 'The first server whose election timer runs out will try to.',
+};
+
+export function steady(uid: Uid, id: ProposalId): Note {
+  return {
+    topic: 'steady',
+    sentence: `${uid} leads: a quorum has promised its id ${formatId(id)} for all slots of the log.`,
+    detail:
+      'So a command needs one round trip, and several slots can be open at once. The heartbeats carry the commit index.',
+  };
+}
+
+export function campaign(uid: Uid, { proposalId, firstSlot }: Campaign): Note {
+  return {
+    topic: 'campaign',
+    sentence: `${uid} asks for promises of the id ${formatId(proposalId)}: its election timer has run out.`,
+    detail: `A promise is a vote that also reports the voter’s entries, here from slot ${firstSlot} on. So any server may lead, even one with gaps in its log.`,
+    uid,
+  };
+}
+
+/** Explains a new leader's `proposals`, by comparing them with what the promises have reported. */
+export function takeover(uid: Uid, won: Campaign, proposals: ReadonlyMap<Slot, Command>): Note {
+  const slots = slotsToFinish(won);
+  const quorum = formatList([...won.promises.keys()].sort());
+  const expected = (slot: Slot) => reportedIn(slot, won)?.proposalValue ?? NO_OP;
+  const wrong = slots.find((slot) => proposals.get(slot) !== expected(slot));
+  if (wrong !== undefined) {
+    const proposal = proposals.get(wrong);
+    const what = proposal === undefined ? 'nothing' : formatCommand(proposal);
+    const reported = reportedIn(wrong, won);
+    return {
+      topic: 'misstep',
+      sentence: `${uid} proposes ${what} in slot ${wrong}, where the rule demands ${formatCommand(expected(wrong))}.`,
+      detail: reported
+        ? `The highest id that the promises report there is ${formatId(reported.proposalId)}.`
+        : 'No promise reported an entry there, but a later slot is in use.',
+      uid,
+      slot: wrong,
+    };
+  }
+  const gaps = slots.filter((slot) => reportedIn(slot, won) === undefined);
+  const [gap] = gaps;
+  if (gap !== undefined) {
+    const later = slots.find((slot) => slot > gap && !gaps.includes(slot));
+    return {
+      topic: 'no-op',
+      sentence: `${uid} fills ${formatSlotList(gaps)} with ${gaps.length === 1 ? 'a no-op' : 'no-ops'}: no promise reported an entry there.`,
+      detail: `${quorum} are a quorum, so no earlier leader got a value chosen in slot ${gap}. Left empty, it would keep slot ${later} from ever being applied.`,
+      uid,
+      slot: gap,
+    };
+  }
+  const [first] = slots;
+  const leads = `${uid} leads: ${quorum}, a quorum, have promised ${formatId(won.proposalId)}.`;
+  if (first === undefined) {
+    const detail = `They report nothing from slot ${won.firstSlot} on, so the next command goes there.`;
+    return { topic: 'takeover', sentence: leads, detail, uid };
+  }
+  return {
+    topic: 'takeover',
+    sentence: `${uid} leads, and proposes again what the promises reported in ${formatSlotList(slots)}.`,
+    detail: `Such a value may be chosen, so ${uid} must keep it. There is no gap to fill with a no-op, as there is in “Leader dies”.`,
+    uid,
+    slot: first,
+  };
+}
+
+export function stepDown(uid: Uid, higherId: ProposalId): Note {
+  return {
+    topic: 'step down',
+    sentence: `${uid} steps down: it has seen the higher id ${formatId(higherId)}.`,
+    detail: 'A server that has promised the higher id refuses the lower one, in every slot.',
+    uid,
+  };
+}
+
+export function outbid(uid: Uid, higherId: ProposalId): Note {
+  return {
+    topic: 'outbid',
+    sentence: `${uid} is outbid by ${formatId(higherId)} before it has finished a single slot.`,
+    detail:
+      'Two candidates can outbid each other for ever. That is safe, but the log stands still. Random election timeouts make it rare.',
+    uid,
+  };
+}
+
+export function gap(uid: Uid, slot: Slot, command: Command, openSlot: Slot): Note {
+  return {
+    topic: 'gap',
+    sentence: `${formatCommand(command)} is chosen in slot ${slot}, but ${uid} cannot apply it before slot ${openSlot}.`,
+    detail:
+      'Each slot has its own vote, so a log can have gaps. Commands are applied in slot order.',
+    uid,
+    slot: openSlot,
+  };
+}
+
+/** `wasFree` says that the command is the no-op of this leader's takeover. */
+export function gapClosed(uid: Uid, slot: Slot, command: Command, wasFree: boolean): Note {
+  const why = wasFree ? `${uid} proposed it because no promise reported an entry there. ` : '';
+  const subject = command === NO_OP ? 'The no-op' : formatCommand(command);
+  return {
+    topic: 'gap closed',
+    sentence: `${subject} is chosen in slot ${slot}, so ${uid} can apply the slots behind it.`,
+    detail: wasFree ? `${why}A no-op changes nothing.` : 'A quorum has accepted it at last.',
+    uid,
+    slot,
+  };
+}
+
+export function leftover(uid: Uid, entry: Entry, leaderId: ProposalId, stepsDown: boolean): Note {
+  const { slot, proposalId, proposalValue } = entry;
+  return {
+    topic: 'leftover',
+    sentence: `${uid} ${stepsDown ? 'steps down, and ' : ''}does not apply ${formatCommand(proposalValue)} in slot ${slot}: that entry has the id ${formatId(proposalId)}, not ${formatId(leaderId)}.`,
+    detail: `${leaderId.uid}’s heartbeat says that slot ${slot} is chosen, but not with which value. An entry of another leader may have lost, so ${uid} asks.`,
+    uid,
+    slot,
+  };
+}
+
+export function behind(uid: Uid, slot: Slot, leader: Uid): Note {
+  return {
+    topic: 'behind',
+    sentence: `${uid} hears that slot ${slot} is chosen, but has no entry there.`,
+    detail: `It asks ${leader} to send the accepts again, from that slot on.`,
+    uid,
+    slot,
+  };
+}
+
+export function replaced(uid: Uid, old: Entry, { slot, proposalId, proposalValue }: Entry): Note {
+  return {
+    topic: 'replaced',
+    sentence: `${uid} replaces ${formatCommand(old.proposalValue)} with ${formatCommand(proposalValue)} in slot ${slot}: the accept has the id ${formatId(proposalId)}.`,
+    detail: `An entry is only a vote. This one had the id ${formatId(old.proposalId)}.`,
+    uid,
+    slot,
+  };
+}
+
+export function answer(uid: Uid, value: string, slot: Slot): Note {
+  return {
+    topic: 'answer',
+    sentence: `${uid} applies "${value}" in slot ${slot}, and answers the client.`,
+    detail: 'An answer must wait for a quorum’s votes in its own slot, and in all earlier ones.',
+    uid,
+  };
+}
+
+/** Returns the note for a move of the reader or of a script. */
+export function action(sentence: string, detail: string, subject: Partial<Note> = {}): Note {
+  return { topic: 'action', sentence, detail, ...subject };
+}
+
+export function dropped({ from, to, message }: Packet): Note {
+  const slot = slotOf(message);
+  const details = {
+    prepare: 'A candidate repeats its prepare until a quorum has promised.',
+    promise: 'A candidate repeats its prepare until a quorum has promised.',
+    accept: 'With each heartbeat, a leader repeats the accepts of its open slots.',
+    accepted: 'With each heartbeat, a leader repeats the accepts of its open slots.',
+    commit: 'The next heartbeat has the commit index too.',
+    behind: 'The follower asks again at the next heartbeat.',
+    nack: 'A repeat of the refused message gets another nack.',
+  };
+  const what = `${message.type}${slot === 0 ? '' : ` for slot ${slot}`}`;
+  return action(`The ${what} from ${from} to ${to} is lost.`, details[message.type]);
+}

@@ -1,0 +1,189 @@
+/// <reference lib="dom" />
+/** The bars of buttons of the live log: what to show at the top, and time and faults below. */
+import { bookLinkView, isEmbedded } from '../../../playground/page/book.ts';
+import { SPEEDS } from '../../../playground/time/playback.ts';
+import { type Lane, type LaneState, TimelineView } from '../../../playground/time/timeline-view.ts';
+import { button, select, toggleTheme } from '../../../playground/ui/controls.ts';
+import { type MenuEntry, openMenu } from '../../../playground/ui/dialogs.ts';
+import { h } from '../../../playground/ui/dom.ts';
+import type { LiveRun, Role } from '../live-run.ts';
+import { RULE_NAMES, RULES } from '../rules.ts';
+import type { Setup } from '../saved-run.ts';
+import { MOMENTS, withoutRule } from '../scripts.ts';
+import type { LiveSession } from '../session.ts';
+import type { Actor } from './menus.ts';
+
+/** The page, as its buttons see it. */
+export interface Controlled extends Actor {
+  readonly session: LiveSession;
+  readonly isPlaying: boolean;
+  /** The name of the script that is playing, or has just ended; else null. */
+  readonly script: string | null;
+  speed: number;
+  togglePlay(): void;
+  /** Pauses, and moves in time. */
+  travel(move: (session: LiveSession) => void): void;
+  showScript(name: string): void;
+  beginWith(serverCount: Setup['serverCount']): void;
+  /** Replays the run on servers that have all rules. */
+  restoreRule(): void;
+  share(): void;
+  openInNewTab(): void;
+}
+
+/** The simulated time between two positions of the timeline. */
+const MOMENT_MS = 50;
+const LANE_STATES: Readonly<Record<Role, LaneState>> = {
+  down: 'down',
+  follower: 'calm',
+  candidate: 'candidate',
+  leader: 'master',
+};
+
+function menuButton(label: string, key: string, entries: () => readonly MenuEntry[]): HTMLElement {
+  const open = () => openMenu(label, element.getBoundingClientRect(), entries());
+  const element = button(`${label} ▾`, key, open, { 'aria-haspopup': 'menu' });
+  return element;
+}
+
+export function headerView(page: Controlled): (Node | null)[] {
+  const moments = Object.entries(MOMENTS).map(([name, { label, title }]) => {
+    const props = { title, 'aria-pressed': String(page.script === name) };
+    return button(label, name, () => page.showScript(name), props);
+  });
+  const otherCount = page.session.setup.serverCount === 3 ? 5 : 3;
+  const resize = { label: `${otherCount} servers`, act: () => page.beginWith(otherCount) };
+  const share = { label: 'Share', act: () => page.share() };
+  const more = (): MenuEntry[] => {
+    const { isOn } = page.run.client;
+    const elsewhere = [
+      { label: 'Lessons', act: () => location.assign('#lessons') },
+      { label: 'Light or dark', act: toggleTheme },
+    ];
+    return [
+      { label: 'Start again', act: () => page.showScript('') },
+      resize,
+      {
+        label: `${isOn ? 'Stop' : 'Start'} the client`,
+        act: () => page.act(`client ${isOn ? 'off' : 'on'}`),
+      },
+      share,
+      ...(isEmbedded()
+        ? [{ label: 'Open in a full window', act: () => page.openInNewTab() }]
+        : elsewhere),
+    ];
+  };
+  return [
+    h('h1', 'Multi-Paxos, live'),
+    h(
+      'div.buttons.moments',
+      { role: 'group', 'aria-label': 'classic moments' },
+      h('span', 'Show me:'),
+      ...moments,
+    ),
+    h(
+      'div.buttons',
+      button(resize.label, 'live-servers', resize.act, { class: 'if-wide' }),
+      button(share.label, 'live-share', share.act, { class: 'if-wide' }),
+      menuButton('More', 'live-more', more),
+      bookLinkView(),
+    ),
+  ];
+}
+
+/** The bar below. Its elements are created once, because a new slider would abort a drag. */
+export class StepsBar {
+  readonly elements: readonly Node[];
+  readonly #page: Controlled;
+  readonly #play: HTMLElement;
+  readonly #kill: HTMLElement;
+  readonly #timeline: TimelineView;
+  #lanes: readonly Lane[] = [];
+  /** What the lanes were built from. */
+  #lanesOf: readonly unknown[] = [];
+
+  constructor(page: Controlled) {
+    this.#page = page;
+    this.#play = button('', 'live-play', () => page.togglePlay(), { title: 'space' });
+    this.#kill = button('', 'live-kill', () => this.#killOrRestart(), { class: 'danger' });
+    this.#timeline = new TimelineView((index) =>
+      page.travel((session) => session.seek(index * MOMENT_MS)),
+    );
+    const step = (label: string, name: string, move: (session: LiveSession) => void) =>
+      button(label, `live-${name}`, () => page.travel(move), { title: `${name} arrow` });
+    const speeds = SPEEDS.map((speed) => [`${speed}`, `${speed}×`] as const);
+    const submit = () =>
+      page.submit(page.run.leader ?? page.run.uids.find((uid) => page.run.isRunning(uid)) ?? 'A');
+    this.elements = [
+      h(
+        'div.buttons.time',
+        this.#play,
+        step('‹ Back', 'left', (session) => session.stepBack()),
+        step('Step ›', 'right', (session) => session.stepForward()),
+        this.#timeline.element,
+        select({ 'data-key': 'live-speed', 'aria-label': 'speed' }, speeds, '1', (value) => {
+          page.speed = Number(value);
+        }),
+      ),
+      h(
+        'div.buttons.faults',
+        button('Submit', 'live-submit', submit, { title: 'Submit a command to the leader' }),
+        this.#kill,
+        menuButton('Remove a rule', 'live-rules', () => this.#listRules()),
+      ),
+    ];
+  }
+
+  update(): void {
+    const { session, isPlaying } = this.#page;
+    const { run, furthest } = session;
+    setText(this.#play, isPlaying ? 'Pause' : 'Play');
+    this.#play.className = isPlaying ? 'main' : 'main strong';
+    const down = this.#findServerToRestart();
+    setText(this.#kill, down === undefined ? 'Kill the leader' : `Restart ${down}`);
+    this.#kill.ariaDisabled = String(down === undefined && run.leader === null);
+    const count = Math.floor(furthest.nowMs / MOMENT_MS) + 1;
+    const lanesOf = [furthest, count, furthest.roleChanges.length];
+    if (lanesOf.some((value, index) => value !== this.#lanesOf[index])) {
+      this.#lanes = buildLanes(furthest, count);
+      this.#lanesOf = lanesOf;
+    }
+    this.#timeline.render(this.#lanes, Math.floor(run.nowMs / MOMENT_MS), run.nowMs);
+  }
+
+  /** While no server leads, the button that kills the leader restarts a server instead. */
+  #findServerToRestart(): string | undefined {
+    const { run } = this.#page;
+    return run.leader === null ? run.uids.find((uid) => !run.isRunning(uid)) : undefined;
+  }
+
+  #killOrRestart(): void {
+    const { leader } = this.#page.run;
+    const down = this.#findServerToRestart();
+    if (leader !== null) this.#page.act(`kill ${leader}`);
+    else if (down !== undefined) this.#page.act(`restart ${down}`);
+  }
+
+  #listRules(): MenuEntry[] {
+    const page = this.#page;
+    const entries = RULE_NAMES.map((name) => {
+      return { label: RULES[name].title, act: () => page.showScript(withoutRule(name)) };
+    });
+    const restore = { label: 'Put the rule back, and replay', act: () => page.restoreRule() };
+    return page.session.setup.without === null ? entries : [restore, ...entries];
+  }
+}
+
+function setText(element: HTMLElement, text: string): void {
+  if (element.textContent !== text) element.textContent = text;
+}
+
+function buildLanes({ uids, roleChanges }: LiveRun, count: number): Lane[] {
+  return uids.map((uid, server) => {
+    const states = new Array<LaneState>(count);
+    for (const { atMs, roles } of roleChanges) {
+      states.fill(LANE_STATES[roles[server] ?? 'down'], Math.floor(atMs / MOMENT_MS));
+    }
+    return { uid, states };
+  });
+}

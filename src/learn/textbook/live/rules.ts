@@ -1,0 +1,44 @@
+/** The rules that the live log can remove: the "Break it" edits of chapters 13 and 14. */
+import type { LogServer } from '../textbook-log.ts';
+
+/** Each `edit` applies to `textbook-log.ts`. URLs store the keys. */
+export const RULES = {
+  adopt: {
+    title: 'Propose a reported value again',
+    edit: 'in `takeOver`, change `reported.proposalValue` to `NO_OP`',
+  },
+  'highest-id': {
+    title: 'In each slot, adopt the value with the highest id',
+    edit: 'in `receivePromise`, change `if (isHigher)` to `if (highestId === null)`',
+  },
+  'no-op': {
+    title: 'Fill a gap with a no-op if no promise reports it',
+    edit: 'in `takeOver`, change `+this.#values.set(slot, NO_OP)+` to `continue`',
+  },
+  'one-promise': {
+    title: 'One promise covers all slots',
+    edit: 'in `receiveAccept`, change `this.isBelowPromise` to `+slot === 1 && this.isBelowPromise+`',
+  },
+  'slot-order': {
+    title: 'Apply commands in the order of their slots',
+    edit: 'in `learn`, change `this.prefix.slice(before)` to `+[proposalValue]+`',
+  },
+  'own-entries': {
+    title: 'Trust a commit index only for its leader’s own proposals',
+    edit: 'in `receiveCommit`, delete `+&& isLeadersOwn+`',
+  },
+  'step-down': {
+    title: 'Step down when you see a higher id',
+    edit: 'in `receive`, delete the line with `+this.#leader = null+`',
+  },
+} as const;
+
+export type RuleName = keyof typeof RULES;
+export const RULE_NAMES = Object.keys(RULES) as RuleName[];
+
+/** For each rule, `LogServer` as it is compiled with that rule's edit. */
+export type BrokenServers = Readonly<Record<RuleName, typeof LogServer>>;
+
+export function isRuleName(name: string): name is RuleName {
+  return Object.hasOwn(RULES, name);
+}

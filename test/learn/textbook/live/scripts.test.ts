@@ -1,0 +1,79 @@
+/** Tests the runs that the live log shows by itself. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { RULE_NAMES, RULES } from '../../../../src/learn/textbook/live/rules.ts';
+import { MOMENTS, runOfScript, withoutRule } from '../../../../src/learn/textbook/live/scripts.ts';
+import { LiveSession } from '../../../../src/learn/textbook/live/session.ts';
+import { BREAK_IT } from '../../../../src/programs/book/break-it.ts';
+import { BREAK_IT_LISTINGS } from '../../../support/book.ts';
+import { LOG } from '../load-broken.ts';
+import { loadBrokenServers } from './support.ts';
+
+const FRAME_MS = 16;
+
+async function playToPoint(name: string, serverCount: 3 | 5 = 3): Promise<LiveSession> {
+  const broken = await loadBrokenServers();
+  const script = runOfScript(name, serverCount, broken);
+  return new LiveSession({ ...script, nowMs: script.pauseAtMs ?? assert.fail() }, broken);
+}
+
+for (const serverCount of [3, 5] as const) {
+  test(`the opening of ${serverCount} servers fills a gap within 30 seconds, despite commands`, async () => {
+    const broken = await loadBrokenServers();
+    const session = new LiveSession(runOfScript('', serverCount, broken), broken);
+    session.act('submit A you1');
+    for (let ms = 0; session.run.commentary.latest.topic !== 'no-op'; ms += FRAME_MS) {
+      assert.ok(ms < 30_000, session.run.commentary.latest.sentence);
+      session.play(FRAME_MS);
+    }
+    assert.deepEqual([session.run.leader, session.run.commentary.latest.slot], ['B', 8]);
+  });
+
+  test(`each classic moment of ${serverCount} servers pauses at its point`, async () => {
+    const points = [];
+    for (const name of Object.keys(MOMENTS)) {
+      const { commentary, checks } = (await playToPoint(name, serverCount)).run;
+      const { topic, uid } = commentary.latest;
+      points.push([topic, uid, checks.ledger.valuesIn(8).length]);
+    }
+    assert.deepEqual(points, [
+      ['no-op', 'B', 0],
+      ['leftover', 'A', 1],
+      ['outbid', 'C', 0],
+    ]);
+  });
+}
+
+test('the rules that the live log can remove are the "Break it" edits of its chapters', () => {
+  assert.deepEqual(
+    Object.values(RULES)
+      .map(({ title, edit }) => `${title}. ${BREAK_IT}${edit}`)
+      .sort(),
+    BREAK_IT_LISTINGS.filter(({ text }) => text.includes(LOG))
+      .map(({ title }) => title)
+      .sort(),
+  );
+});
+
+for (const rule of RULE_NAMES) {
+  test(`the run without the rule ${rule} ends in harm, and the same moves with it do not`, async () => {
+    const session = await playToPoint(withoutRule(rule));
+    const { topic, sentence } = session.run.commentary.latest;
+    assert.equal(topic, 'harm');
+    assert.match(sentence, rule === 'no-op' ? /stuck/ : /disagree/);
+
+    const restored = { ...session.saved, without: null, nowMs: 2 * session.run.nowMs };
+    const { notes } = new LiveSession(restored, await loadBrokenServers()).run.commentary;
+    assert.deepEqual(
+      notes.filter(({ topic }) => /misstep|violation|harm/.test(topic)),
+      [],
+    );
+  });
+}
+
+test('runOfScript refuses an unknown name', async () => {
+  const broken = await loadBrokenServers();
+  for (const name of ['adopt', 'without-all', 'constructor']) {
+    assert.throws(() => runOfScript(name, 3, broken), /no run named/);
+  }
+});
