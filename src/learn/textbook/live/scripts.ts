@@ -35,7 +35,7 @@ const A_LEADS_IDLE = ['client off', ...A_LEADS, 10];
 /** The client sends a command every 100 ms. Slot 8 gets its command at 1,000 ms. */
 const A_IS_BUSY = [...A_LEADS, 705];
 const A_DIES_WITH_A_GAP = [
-  65,
+  105,
   'lose A 8 1500',
   { until: 'gap' },
   160,

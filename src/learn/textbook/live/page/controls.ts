@@ -98,9 +98,8 @@ export class StepsBar {
   readonly #play: HTMLElement;
   readonly #kill: HTMLElement;
   readonly #timeline: TimelineView;
-  #lanes: readonly Lane[] = [];
-  /** What the lanes were built from. */
-  #lanesOf: readonly unknown[] = [];
+  /** What the timeline shows. Most frames change none of it. */
+  #shown: readonly unknown[] = [];
 
   constructor(page: Controlled) {
     this.#page = page;
@@ -143,12 +142,11 @@ export class StepsBar {
     setText(this.#kill, down === undefined ? 'Kill the leader' : `Restart ${down}`);
     this.#kill.ariaDisabled = String(down === undefined && run.leader === null);
     const count = Math.floor(furthest.nowMs / MOMENT_MS) + 1;
-    const lanesOf = [furthest, count, furthest.roleChanges.length];
-    if (lanesOf.some((value, index) => value !== this.#lanesOf[index])) {
-      this.#lanes = buildLanes(furthest, count);
-      this.#lanesOf = lanesOf;
-    }
-    this.#timeline.render(this.#lanes, Math.floor(run.nowMs / MOMENT_MS), run.nowMs);
+    const index = Math.floor(run.nowMs / MOMENT_MS);
+    const shown = [furthest, count, furthest.roleChanges.length, index];
+    if (shown.every((value, position) => value === this.#shown[position])) return;
+    this.#shown = shown;
+    this.#timeline.render(buildLanes(furthest, count), index, run.nowMs);
   }
 
   /** While no server leads, the button that kills the leader restarts a server instead. */

@@ -245,7 +245,8 @@ export class LivePage implements Controlled {
     this.#steps.update();
     const text = elementById('text');
     // A screen reader could not keep up with automatic play.
-    text.ariaLive = this.isPlaying ? 'off' : 'polite';
+    const politeness = this.isPlaying ? 'off' : 'polite';
+    if (text.ariaLive !== politeness) text.ariaLive = politeness;
     const note = this.run.commentary.latest;
     const render = () => [
       setup.without !== null &&
