@@ -17,17 +17,14 @@ import { canRunCompiled, compiledPath } from '../io/processes/compiled.ts';
 
 const PROJECT_ROOT = join(import.meta.dirname, '..', '..');
 
-/** The programs that the package does not compile. */
-const NEEDS_CHECKOUT = /^(?:test|src\/programs\/(?:bench|chaos))\//;
-
-/** Maps each program name to its source file, from the scripts in `package.json`. */
+/** Maps each program's name to its file in `package.json`. The tools in `test/` need a checkout. */
 function listPrograms(): ReadonlyMap<string, string> {
   const { scripts } = JSON.parse(readFileSync(join(PROJECT_ROOT, 'package.json'), 'utf8'));
   const files = Object.entries<string>(scripts).map(([name, script]) => {
     const [, file = ''] = /^node --import tsx (\S+\.ts)$/.exec(script) ?? [];
     return [name, file] as const;
   });
-  return new Map(files.filter(([, file]) => file !== '' && !NEEDS_CHECKOUT.test(file)));
+  return new Map(files.filter(([, file]) => file !== '' && !file.startsWith('test/')));
 }
 
 exitIfOutputFails();

@@ -13,10 +13,10 @@ const CASES = [
   ['src/programs/conform/conform.ts', '--timeout 5s x', 'seconds'],
   ['src/programs/simulate/simulate.ts', '--for 5m', 'seconds'],
   ['src/programs/simulate/simulate.ts', '--seconds 5m', 'seconds'],
-  ['src/programs/bench/bench.ts', '--store --delay 5s', 'milliseconds'],
-  ['src/programs/bench/bench.ts', '--store --seconds 5m', 'seconds'],
-  ['src/programs/bench/bench.ts', '--turns --value-length 1k', 'characters'],
-  ['src/programs/chaos/chaos.ts', '--seconds 5m', 'seconds'],
+  ['test/tools/bench/bench.ts', '--store --delay 5s', 'milliseconds'],
+  ['test/tools/bench/bench.ts', '--store --seconds 5m', 'seconds'],
+  ['test/tools/bench/bench.ts', '--turns --value-length 1k', 'characters'],
+  ['test/tools/chaos/chaos.ts', '--seconds 5m', 'seconds'],
 ] as const;
 
 for (const [program, args, unit] of quickSample(CASES, 2)) {

@@ -7,10 +7,10 @@ import type { TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { removeTree } from '../../src/io/cli/remove-tree.ts';
 import { LOOPBACK } from '../../src/io/processes/free-port.ts';
-import { drawPlan, type PlannedFault } from '../../src/programs/chaos/plan.ts';
+import { drawPlan, type PlannedFault } from '../tools/chaos/plan.ts';
 import { type Program, startProgram, TEST_TIMEOUT_MS } from './processes.ts';
 
-export const CHAOS = 'src/programs/chaos/chaos.ts';
+export const CHAOS = 'test/tools/chaos/chaos.ts';
 export const UIDS = ['A', 'B', 'C'];
 
 export function startChaos(t: TestContext, ...args: readonly string[]): Program {

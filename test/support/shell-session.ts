@@ -153,7 +153,7 @@ export function installPrograms(directory: string, edit = (text: string) => text
     file === START_PROGRAM ? install(file, 'start.mjs') : scriptPath(file);
   // Point the npm scripts at the prebuilt JavaScript, which starts faster.
   const scripts = readBookFile('package.json').replaceAll(
-    /--import tsx (src\/\S+\.ts)/g,
+    /--import tsx ((?:src|test\/tools\/(?:bench|chaos))\/\S+\.ts)/g,
     (_, file) => JSON.stringify(shellQuote(locate(file))).slice(1, -1),
   );
   writeFileSync(join(directory, 'package.json'), scripts);

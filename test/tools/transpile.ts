@@ -18,10 +18,7 @@ const DYNAMIC_ENTRY_POINTS = [
 ];
 /** The programs that only the long tests start often. */
 const PROGRAMS_OF_LONG_TESTS = [
-  ...['bench', 'floor', 'append-floor', 'node-process'].map(
-    (name) => `src/programs/bench/${name}.ts`,
-  ),
-  'src/programs/chaos/chaos.ts',
+  ...['floor', 'append-floor', 'node-process'].map((name) => `test/tools/bench/${name}.ts`),
   'test/support/counting-node.ts',
 ];
 /** One dependency is CommonJS, so an ESM bundle must provide `require`. */
@@ -97,7 +94,7 @@ export async function transpile(
   const { scripts } = JSON.parse(readFileSync(join(PROJECT, 'package.json'), 'utf8'));
   const scriptMatches = Object.values<string>(scripts)
     .join(' ')
-    .matchAll(/tsx (src\/\S+\.ts)/g);
+    .matchAll(/tsx ((?:src|test\/tools\/(?:bench|chaos))\/\S+\.ts)/g);
   const scriptFiles = Array.from(scriptMatches, ([, file = '']) => file);
   const programs = ['server.ts', 'client.ts', ...scriptFiles];
   await build({

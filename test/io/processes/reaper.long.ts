@@ -25,8 +25,8 @@ const PROGRAMS: Record<string, (directory: string) => string[]> = {
     process.execPath,
     'server.ts',
   ],
-  'src/programs/bench/bench.ts': (directory) => ['--no-memory', '--state-dir', directory],
-  'src/programs/chaos/chaos.ts': () => [],
+  'test/tools/bench/bench.ts': (directory) => ['--no-memory', '--state-dir', directory],
+  'test/tools/chaos/chaos.ts': () => [],
 };
 
 /**

@@ -1,0 +1,56 @@
+/** Times what a node does for one command, with and without the check for mutation. */
+
+import { JsonMachine } from '../../../src/library/layers/json-machine.ts';
+import { defineMachine, encodeCommand } from '../../../src/library/layers/machine-definition.ts';
+import { MachineWarnings } from '../../../src/library/node-machine-warnings.ts';
+import { bucketOf, table } from '../../examples/buckets.ts';
+
+const entries: Record<string, number> = {};
+const buckets: Record<number, Record<string, number>> = {};
+for (let index = 0; index < 100_000; index += 1) {
+  const key = `key${index}`;
+  entries[key] = index;
+  buckets[bucketOf(key)] = Object.assign(buckets[bucketOf(key)] ?? {}, { [key]: index });
+}
+const flat = {
+  initial: entries,
+  apply: (state: object, [key, value]: [string, number]) => ({ state: { ...state, [key]: value } }),
+};
+
+const cloning = {
+  initial: buckets,
+  apply: (state: typeof buckets, command: [string, number]) =>
+    table.apply(state, structuredClone(command), 1),
+};
+
+for (const [name, options, commands] of [
+  [
+    '10 entries in one object',
+    { ...flat, initial: Object.fromEntries(Object.entries(entries).slice(0, 10)) },
+    100_000,
+  ],
+  ['100,000 entries in buckets', { ...table, initial: buckets }, 2_000],
+  ['the same, with structuredClone(command)', cloning, 20],
+  ['100,000 entries in one object', flat, 10],
+] as const) {
+  const [unchecked, checked] = [false, true].map((checksMutation) => {
+    const warnings = new MachineWarnings(console.warn);
+    const machine = new JsonMachine({
+      ...defineMachine(options),
+      onApplied: (step) => warnings.checkStep(step),
+    });
+    const applyAll = () => {
+      for (let index = 1; index <= commands; index += 1) {
+        machine.apply(encodeCommand([`key${index % 10}`, index], 1, checksMutation), index);
+      }
+    };
+    applyAll(); // warms up
+    const before = process.cpuUsage();
+    applyAll();
+    const { user, system } = process.cpuUsage(before);
+    return ((user + system) / 1_000 / commands).toPrecision(2);
+  });
+  console.log(
+    `${name}: ${Number(checked)} ms of CPU time, ${Number(unchecked)} ms without the check`,
+  );
+}

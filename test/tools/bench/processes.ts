@@ -1,0 +1,276 @@
+/** Starts and stops the benchmark's processes: clusters of several kinds, and a UDP echo. */
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync } from 'node:fs';
+import { cpus } from 'node:os';
+import { join } from 'node:path';
+import type { Uid } from '../../../src/composable-paxos.ts';
+import { Failure } from '../../../src/io/cli/failure.ts';
+import { removeTree } from '../../../src/io/cli/remove-tree.ts';
+import { freePort, freePortsFor } from '../../../src/io/processes/free-port.ts';
+import { nodeArguments } from '../../../src/io/processes/node-arguments.ts';
+import { reapAfterExit } from '../../../src/io/processes/reaper.ts';
+import {
+  ClusterDirectory,
+  writeClusterFile,
+} from '../../../src/programs/cluster/cluster-directory.ts';
+import { BenchClients } from './client.ts';
+import { planEtcdCluster } from './etcd.ts';
+import { HttpClients } from './http-clients.ts';
+import { type Member, pollServers } from './members.ts';
+import type { Restart } from './store-report.ts';
+
+export type Kind =
+  | 'floor'
+  | 'master'
+  | 'plain'
+  | 'append'
+  | 'store'
+  | 'leaderless'
+  | 'node'
+  | 'textbook';
+export const KINDS: readonly Kind[] = ['floor', 'master', 'plain'];
+/** The kinds that run a script of their own instead of `server.ts`. */
+const OWN_SCRIPTS: Partial<Readonly<Record<Kind, string>>> = {
+  floor: 'test/tools/bench/floor.ts',
+  append: 'test/tools/bench/append-floor.ts',
+  node: 'test/tools/bench/node-process.ts',
+};
+
+const LOG_SERVER = 'src/programs/log-server/server.ts';
+
+/** The flags of the kinds that run `server.ts`. */
+const SERVER_FLAGS: Partial<Readonly<Record<Kind, readonly string[]>>> = {
+  master: ['--master', '--lease-reads'], // any other read costs as much as an update
+  store: ['--store', '--master'],
+  leaderless: ['--leaderless'],
+};
+
+const PROJECT = join(import.meta.dirname, '..', '..', '..');
+const UIDS: readonly Uid[] = ['A', 'B', 'C'];
+const EXIT_CODES = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
+const SIGNALS = Object.keys(EXIT_CODES) as (keyof typeof EXIT_CODES)[];
+
+/** Whether processes can be pinned to CPU cores on this system. */
+export const CAN_PIN_TO_CORE =
+  cpus().length > 1 && spawnSync('taskset', ['--version']).status === 0;
+
+/** A server's process, its arguments and ports, and the clients connected to it. */
+export interface BenchServer {
+  readonly child: ChildProcess;
+  readonly args: readonly string[];
+  readonly port: number;
+  readonly httpPort: number;
+  readonly clients: BenchClients;
+}
+
+/** Every process of the benchmark. All of them write into one directory. */
+export class BenchProcesses {
+  readonly #directory: string;
+  readonly #children: ChildProcess[] = [];
+  /** The process to which each group of clients is connected. */
+  readonly #clients = new Map<BenchClients, ChildProcess>();
+  /** Cleanup functions for other resources. */
+  readonly #cleanups: (() => void)[] = [];
+  /** The servers of each cluster, with the leader first, by the leader's clients. */
+  readonly #clusters = new Map<BenchClients, readonly BenchServer[]>();
+  /** The servers of the store that was started last, with the master first. */
+  #store: readonly BenchServer[] = [];
+
+  readonly #onSignal = (signal: keyof typeof EXIT_CODES) => process.exit(EXIT_CODES[signal]);
+  /** Synchronous, so that every instance cleans up, and no measurement goes on meanwhile. */
+  readonly #onExit = () => {
+    for (const child of this.#children) child.kill('SIGKILL');
+    removeTree(this.#directory);
+  };
+
+  /** Creates a temporary directory in `parentDirectory`. On a signal, cleans up and exits. */
+  constructor(parentDirectory: string) {
+    mkdirSync(parentDirectory, { recursive: true });
+    this.#directory = mkdtempSync(join(parentDirectory, 'bench-'));
+    for (const signal of SIGNALS) process.once(signal, this.#onSignal);
+    process.once('exit', this.#onExit);
+  }
+
+  /** Starts three servers with these extra flags, and returns the leader's clients. */
+  async startCluster(kind: Kind, extraFlags: readonly string[] = []): Promise<BenchClients> {
+    const servers = await this.startServers(kind, extraFlags);
+    const value = kind === 'store' ? 'set first 1' : 'first';
+    const leader = await pollServers(servers, ({ clients }) => getsChosen(clients, value));
+    const cluster = [leader, ...servers.filter((server) => server !== leader)];
+    this.#clusters.set(leader.clients, cluster);
+    if (kind === 'store') this.#store = cluster;
+    return leader.clients;
+  }
+
+  /** Starts three servers with these extra flags, and connects clients to each. */
+  async startServers(
+    kind: Kind,
+    extraFlags: readonly string[] = [],
+  ): Promise<readonly BenchServer[]> {
+    const directory = mkdtempSync(join(this.#directory, `${kind}-`));
+    const { clusterFile, stateDirectory } = new ClusterDirectory(directory);
+    const ports = await freePortsFor(UIDS);
+    const httpPorts = await freePortsFor(UIDS);
+    writeClusterFile(clusterFile, ports);
+
+    const ownScript = OWN_SCRIPTS[kind];
+    const servers = [...ports].map(([uid, port]) => {
+      const httpPort = httpPorts.get(uid) ?? 0;
+      const http = kind === 'store' ? ['--http', `${httpPort}`] : [];
+      const flags = [...serverFlags(kind, clusterFile, stateDirectory), ...http, ...extraFlags];
+      const args =
+        ownScript === undefined
+          ? [kind === 'textbook' ? LOG_SERVER : 'server.ts', uid, ...flags]
+          : [ownScript, uid, clusterFile, stateDirectory];
+      return { child: this.#spawn(...args), args, port, httpPort };
+    });
+    return Promise.all(
+      servers.map(async (server) => {
+        return { ...server, clients: await this.#connect(server.child, server.port) };
+      }),
+    );
+  }
+
+  /** Returns the resident memory of the store's master, in MB. */
+  megabytesOfStore(): number {
+    const pid = this.#store[0]?.child.pid;
+    const { stdout } = spawnSync('ps', ['-o', 'rss=', '-p', `${pid}`]);
+    return (Number(stdout) * 1_024) / 1_000_000;
+  }
+
+  /** Creates HTTP clients for the same server as the UDP clients `store`. */
+  httpOf(store: BenchClients): HttpClients {
+    const server = [...this.#clusters.values()].flat().find(({ clients }) => clients === store);
+    const clients = new HttpClients(server?.httpPort ?? 0);
+    this.#cleanups.push(() => clients.close());
+    return clients;
+  }
+
+  /** Returns the members of a cluster that `startCluster` started, with its first leader first. */
+  membersOf(leader: BenchClients): Member[] {
+    return (this.#clusters.get(leader) ?? []).map(({ child, clients }) => {
+      const http = this.httpOf(clients);
+      return {
+        child,
+        put: (key, body) => http.ask({ method: 'PUT', path: `/kv/${key}`, body }),
+        get: (key) => http.ask({ method: 'GET', path: `/kv/${key}` }),
+        isLeader: () => isMaster(clients),
+      };
+    });
+  }
+
+  /** Starts a process that has exited again, with the same arguments. */
+  respawn(child: ChildProcess): ChildProcess {
+    return this.#spawnProgram(child.spawnfile, child.spawnargs.slice(1));
+  }
+
+  /** Kills a follower of the store, restarts it, and measures the time until it answers. */
+  async restartStore(): Promise<Restart> {
+    const [, follower] = this.#store;
+    if (follower === undefined) throw new Error('cannot restart a store: no store was started');
+    const { child, args, port } = follower;
+    await killProcess(child);
+    const startMs = performance.now();
+    const clients = await this.#connect(this.#spawn(...args), port);
+    const tookMs = performance.now() - startMs;
+    const status = await clients.answerTo((requestId) => ({ type: 'status', requestId }));
+    const instanceNumber = status.type === 'status_report' ? status.instanceNumber : 0;
+    return { instanceNumber, tookMs };
+  }
+
+  async startEtcd(program: string): Promise<Member[]> {
+    const plans = await planEtcdCluster(mkdtempSync(join(this.#directory, 'etcd-')));
+    return plans.map(({ args, client }) => {
+      this.#cleanups.push(() => client.close());
+      return Object.assign(client, { child: this.#spawnProgram(program, args) });
+    });
+  }
+
+  async startEcho(): Promise<BenchClients> {
+    const port = await freePort();
+    return this.#connect(this.#spawn('test/tools/bench/floor.ts', `${port}`), port);
+  }
+
+  /**
+   * Pins this process to the first core and the servers of `targets` to the second, as if they were
+   * separate machines. The other processes are spread over both. Otherwise the scheduler would
+   * decide which processes share a core, and waking a process on another core can take longer than
+   * the operation being measured. Does nothing if the system cannot pin processes.
+   */
+  placeOnCores(targets: readonly BenchClients[]): void {
+    if (!CAN_PIN_TO_CORE) return;
+    const leaders = new Set(targets.map((clients) => this.#clients.get(clients)));
+    const others = this.#children.filter((child) => !leaders.has(child));
+    pinToCore(0, process.pid);
+    for (const leader of leaders) pinToCore(1, leader?.pid);
+    for (const [index, { pid }] of others.entries()) pinToCore(index % 2, pid);
+  }
+
+  /** Kills all processes, and removes what they have written. */
+  async end(): Promise<void> {
+    for (const clients of this.#clients.keys()) clients.close();
+    for (const close of this.#cleanups) close();
+    await Promise.all(this.#children.map(killProcess));
+    for (const signal of SIGNALS) process.off(signal, this.#onSignal);
+    process.off('exit', this.#onExit);
+    removeTree(this.#directory);
+  }
+
+  async #connect(child: ChildProcess, port: number): Promise<BenchClients> {
+    const clients = await BenchClients.connect(port);
+    this.#clients.set(clients, child);
+    const exitFailure = once(child, 'exit').then(() => {
+      throw new Failure('a benchmark process exited before it was ready');
+    });
+    exitFailure.catch(() => {}); // every process exits when the benchmark ends
+    await Promise.race([
+      clients.answerTo((requestId) => ({ type: 'status', requestId })),
+      exitFailure,
+    ]);
+    return clients;
+  }
+
+  #spawn(...[file = '', ...args]: readonly string[]): ChildProcess {
+    return this.#spawnProgram(process.execPath, [...nodeArguments(file), ...args]);
+  }
+
+  /** Shows the standard error of Node programs only, because etcd logs its routine work there. */
+  #spawnProgram(program: string, args: readonly string[]): ChildProcess {
+    const { PAXOS_KEY: _key, ...env } = process.env;
+    const child =
+      program === process.execPath
+        ? spawn(program, args, { cwd: PROJECT, env, stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
+        : spawn(program, args, { stdio: 'ignore' });
+    reapAfterExit(child);
+    this.#children.push(child);
+    return child;
+  }
+}
+
+function serverFlags(kind: Kind, clusterFile: string, stateDirectory: string): string[] {
+  const flags = ['--cluster', clusterFile, '--state-dir', stateDirectory];
+  // `--quiet`, because printing an event takes longer than handling it.
+  return kind === 'textbook' ? flags : [...(SERVER_FLAGS[kind] ?? []), '--quiet', ...flags];
+}
+
+function pinToCore(core: number, pid: number | undefined): void {
+  spawnSync('taskset', ['-acp', `${core}`, `${pid}`]);
+}
+
+/** Sends SIGKILL, and waits until the process has exited. */
+export async function killProcess(child: ChildProcess): Promise<void> {
+  child.kill('SIGKILL');
+  if (child.exitCode === null && child.signalCode === null) await once(child, 'exit');
+}
+
+export async function isMaster(server: BenchClients): Promise<boolean> {
+  const status = await server.answerTo((requestId) => ({ type: 'status', requestId }));
+  return status.type === 'status_report' && status.leaseLeftMs > 0;
+}
+
+/** Proposes a value. Among servers with a master, only the master gets it chosen. */
+async function getsChosen(server: BenchClients, value: string): Promise<boolean> {
+  const { type } = await server.answerTo((requestId) => ({ type: 'request', requestId, value }));
+  return type === 'chosen' || type === 'answered';
+}
