@@ -74,6 +74,9 @@ export interface Refusal {
   readonly isFull?: boolean;
 }
 
+/** Why a link leaves the queue unchosen, and what its clients are told. */
+export type Drop = Omit<Refusal, 'master'>;
+
 /**
  * A replica that queues clients' links, and offers them in order through `nextLink`. Each link
  * leaves the queue once, with a call to either `onQueuedLinkChosen` or `dropped`.
@@ -89,11 +92,11 @@ export declare class Queue extends ReplicatedValue {
   /** Adds a link. Every value passes here, however it arrived. Call `reasonToRefuse` first. */
   protected enqueue(link: ClientLink): void;
   /** Returns why a link should be dropped instead of proposed, or null. */
-  protected reasonToDrop(link: ClientLink): string | null;
+  protected reasonToDrop(link: ClientLink): Drop | null;
   /** Called when a link is in the chain. */
   protected onQueuedLinkChosen(link: ClientLink): void;
   /** Called when a link is dropped from the queue. If it was proposed, it may still be chosen. */
-  protected dropped(link: ClientLink, why: string, isFinal?: boolean): void;
+  protected dropped(link: ClientLink, why: string, isFinal?: boolean, drop?: Drop): void;
   /** Drops all waiting links. */
   protected dropQueuedLinks(why: string): void;
   /** Calls `callback` when the queue is empty, perhaps at once. */
@@ -133,9 +136,14 @@ export declare abstract class AbstractQueue extends Queue {
   protected abstract override reasonToRefuse(): Refusal | null;
   protected abstract override turnAway(value: string, why: string): void;
   protected abstract override enqueue(link: ClientLink): void;
-  protected abstract override reasonToDrop(link: ClientLink): string | null;
+  protected abstract override reasonToDrop(link: ClientLink): Drop | null;
   protected abstract override onQueuedLinkChosen(link: ClientLink): void;
-  protected abstract override dropped(link: ClientLink, why: string, isFinal?: boolean): void;
+  protected abstract override dropped(
+    link: ClientLink,
+    why: string,
+    isFinal?: boolean,
+    drop?: Drop,
+  ): void;
   protected abstract override dropQueuedLinks(why: string): void;
   protected abstract override whenEmpty(callback: () => void): void;
 }

@@ -4,7 +4,7 @@
  * an empty queue, or give up on it.
  */
 import type { ClientLink } from './chain.ts';
-import type { Refusal } from './contracts.ts';
+import type { Drop, Refusal } from './contracts.ts';
 import type { Constructor, ReplicatedValue } from './replicated-value.ts';
 import type { WaitingLinks } from './waiting-links.ts';
 
@@ -34,16 +34,17 @@ export function QueueDraining<TBase extends Constructor<ReplicatedValue>>(Base: 
      * Returns why this link must be dropped, or null if it may be proposed. The head is checked
      * repeatedly, even after it has been proposed.
      */
-    protected reasonToDrop(link: ClientLink): string | null {
+    protected reasonToDrop(link: ClientLink): Drop | null {
       const fitsInMessage = this.environment.messenger.canCarry?.(link) ?? true;
-      return fitsInMessage ? null : 'it is too long to be sent from this machine';
+      return fitsInMessage ? null : { why: 'it is too long to be sent from this machine' };
     }
 
     /**
      * Called when a link is dropped from the queue. If it was proposed, it may still be chosen.
-     * `_isFinal` means that every server would refuse this value, at any time.
+     * `_isFinal` means that every server would refuse this value, at any time. `_drop` is the
+     * result of `reasonToDrop`, if that is the cause.
      */
-    protected dropped(_link: ClientLink, _why: string, _isFinal = false): void {}
+    protected dropped(_link: ClientLink, _why: string, _isFinal = false, _drop?: Drop): void {}
 
     protected override pursue(): void {
       this.dropUnneeded(1);
@@ -63,12 +64,12 @@ export function QueueDraining<TBase extends Constructor<ReplicatedValue>>(Base: 
       for (let index = 0; index < count; ) {
         const link = this.waitingLinks.links[index];
         if (link === undefined) return;
-        const why = this.reasonToDrop(link);
-        if (why === null) index += 1;
+        const drop = this.reasonToDrop(link);
+        if (drop === null) index += 1;
         else {
           this.waitingLinks.removeAt(index);
-          this.traceUpdate('dropped', link, why);
-          this.dropped(link, why, false);
+          this.traceUpdate('dropped', link, drop.why);
+          this.dropped(link, drop.why, false, drop);
         }
       }
     }

@@ -20,7 +20,7 @@
  */
 
 import { type ClientLink, isUpdate, type Link, type LinkId, type RequestId } from '../chain.ts';
-import type { Refusal } from '../contracts.ts';
+import type { Drop, Refusal } from '../contracts.ts';
 import type { Timer } from '../environment.ts';
 import type { Constructor, ReplicatedValue } from '../replicated-value.ts';
 import { unbatchLink } from '../store/messages/links.ts';
@@ -176,13 +176,13 @@ export function Commands<TBase extends Constructor<Compaction>>(Base: TBase) {
     }
 
     /** Returns why a queued command should not be proposed, or null. */
-    protected reasonToDrop(link: ClientLink): string | null {
+    protected reasonToDrop(link: ClientLink): Drop | null {
       const fitsInDatagram = this.environment.messenger.canCarry?.(link) ?? true;
-      return fitsInDatagram ? null : 'it is too long to be sent from this machine';
+      return fitsInDatagram ? null : { why: 'it is too long to be sent from this machine' };
     }
 
     /** Hook: called after a command was removed from the queue without being proposed. */
-    protected dropped(_link: ClientLink, _why: string): void {}
+    protected dropped(_link: ClientLink, _why: string, _isFinal = false, _drop?: Drop): void {}
 
     /**
      * Drops commands that have a `reasonToDrop`, until the first `count` in the queue have none.
@@ -191,11 +191,11 @@ export function Commands<TBase extends Constructor<Compaction>>(Base: TBase) {
       for (let index = 0; index < count; ) {
         const link = this.#queue[index];
         if (link === undefined) return;
-        const why = this.reasonToDrop(link);
-        if (why === null) index += 1;
+        const drop = this.reasonToDrop(link);
+        if (drop === null) index += 1;
         else {
           this.#spliceQueue(index, 1);
-          this.#drop(link, why);
+          this.#drop(link, drop);
         }
       }
     }
@@ -268,8 +268,8 @@ export function Commands<TBase extends Constructor<Compaction>>(Base: TBase) {
       const [first, ...others] = (next === null ? [] : unbatchLink(next)) as readonly ClientLink[];
       if (first === undefined) return;
       this.#spliceQueue(0, 1 + others.length);
-      const why = this.reasonToDrop(first);
-      if (why !== null) return this.#drop(first, why);
+      const drop = this.reasonToDrop(first);
+      if (drop !== null) return this.#drop(first, drop);
       // If this fails, the command has too many dependencies: requeue it behind a barrier.
       if (this.#propose(next as Command)) return;
       this.#spliceQueue(0, 0, [first, ...others]);
@@ -321,17 +321,17 @@ export function Commands<TBase extends Constructor<Compaction>>(Base: TBase) {
       const requeued: ClientLink[] = [];
       for (const link of unbatchLink(command) as readonly ClientLink[]) {
         const isOvertaken = [...conflictKeysOf(link)].some((key) => laterKeys.has(key));
-        if (isOvertaken) this.#drop(link, 'a later command would take effect first');
+        if (isOvertaken) this.#drop(link, { why: 'a later command would take effect first' });
         else requeued.push(link);
       }
       this.#spliceQueue(0, 0, requeued);
     }
 
     /** A client that waits gets a refusal. For any other, only the trace tells of the loss. */
-    #drop(link: ClientLink, why: string): void {
+    #drop(link: ClientLink, drop: Drop): void {
       const isFireAndForget = isUpdate(link) && !('request' in link);
-      if (isFireAndForget) this.#traceUpdate('dropped', link.update, link.id, why);
-      this.dropped(link, why);
+      if (isFireAndForget) this.#traceUpdate('dropped', link.update, link.id, drop.why);
+      this.dropped(link, drop.why, false, drop);
     }
 
     /** Executes a command: applies it to the state machine, and traces the answers. */

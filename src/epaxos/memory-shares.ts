@@ -13,9 +13,9 @@
  * Of the servers that have proposed such a command, take one that had executed the latest barrier.
  * It knew of all commands before that barrier. Any others fit into the shares that it left free.
  */
+
 import { type ClientLink, isUpdate, type Link } from '../chain.ts';
-import type { ClientAddress } from '../environment.ts';
-import type { Reply } from '../messages.ts';
+import type { Drop } from '../contracts.ts';
 import type { Constructor, ReplicatedValue } from '../replicated-value.ts';
 import type { Batches } from '../store/batches.ts';
 import type { Snapshot } from '../store/log/snapshot.ts';
@@ -139,22 +139,15 @@ export function MemoryShares<TBase extends Constructor<Store & Batches & Command
     }
 
     /** Rule 2. What a transaction frees does not count, since a peer's may free the same memory. */
-    protected override reasonToDrop(link: ClientLink): string | null {
-      const why = super.reasonToDrop(link);
-      if (why !== null || !isUpdate(link)) return why;
+    protected override reasonToDrop(link: ClientLink): Drop | null {
+      const drop = super.reasonToDrop(link);
+      if (drop !== null || !isUpdate(link)) return drop;
       const maxGrowth = maxGrowthOf(link);
-      if (maxGrowth > this.#shareBytes) return TOO_LARGE_MESSAGE;
+      if (maxGrowth > this.#shareBytes) return { why: TOO_LARGE_MESSAGE, isFull: true };
       const freeBytes = this.#allowedBytes - this.uids.length * this.#shareBytes - this.#usedBytes;
       if (maxGrowth <= freeBytes) return null;
       const growth = this.stateMachine.estimateGrowth?.(link.update) ?? 0;
-      return growth <= Math.max(0, freeBytes) ? null : this.#fullMessage;
-    }
-
-    /** Marks this layer's refusals as those of a full store. */
-    protected override reply(client: ClientAddress, message: Reply): void {
-      const isFull =
-        message.type === 'refused' && [TOO_LARGE_MESSAGE, this.#fullMessage].includes(message.why);
-      super.reply(client, isFull ? { ...message, isFull } : message);
+      return growth <= Math.max(0, freeBytes) ? null : { why: this.#fullMessage, isFull: true };
     }
   };
 }

@@ -9,7 +9,9 @@
  * So this server answers each retry of such a write by naming itself as the server to ask. If the
  * partition lasts, the client times out with an unknown outcome. Writes of other keys fail over.
  */
+
 import { type ClientLink, isUpdate, type Link, type LinkId } from '../chain.ts';
+import type { Drop } from '../contracts.ts';
 import type { ClientAddress } from '../environment.ts';
 import type { ClientMessage } from '../messages.ts';
 import type { Constructor, ReplicatedValue } from '../replicated-value.ts';
@@ -43,9 +45,9 @@ export function WriteOrder<TBase extends Constructor<Store>>(Base: TBase) {
       super.advanced(link);
     }
 
-    protected override dropped(link: ClientLink, why: string, isFinal = false): void {
+    protected override dropped(link: ClientLink, why: string, isFinal = false, drop?: Drop): void {
       this.#release(link);
-      super.dropped(link, why, isFinal);
+      super.dropped(link, why, isFinal, drop);
     }
 
     #release(link: Link): void {

@@ -28,10 +28,14 @@ export class MemoryLimit {
     this.#freeBytes = allowedBytes - this.usedBytes;
   }
 
-  /** The reason to refuse a command that does not fit. */
-  get fullMessage(): string {
+  /** The refusal of a command that does not fit. */
+  get refusal(): Refusal {
     const usage = formatUsage(this.usedBytes, this.allowedBytes);
-    return `the store is full: it uses ${usage}: ${FULL_ADVICE}`;
+    return {
+      why: `the store is full: it uses ${usage}: ${FULL_ADVICE}`,
+      master: null,
+      isFull: true,
+    };
   }
 
   /** Returns whether there is room for this value, if it is applied next. */
@@ -43,7 +47,7 @@ export class MemoryLimit {
   /** Refuses a value if it does not fit, or if its room is reserved for waiting commands. */
   checkAdmission(value: ParsedValue, reservedBytes: number): Refusal | null {
     if (this.#fitsInto(this.#freeBytes - reservedBytes, value)) return null;
-    if (!this.fits(value)) return { why: this.fullMessage, master: null, isFull: true };
+    if (!this.fits(value)) return this.refusal;
     // A full store still admits an overwrite that needs no extra memory. But a queued transaction
     // may first delete that key and fill the freed space, so that the overwrite grows the store.
     // So while memory is reserved, admit only commands that can never grow the store.

@@ -35,21 +35,29 @@ export function parseValue(machine: StateMachine, text: string, request?: Reques
 export class ParsedValues {
   readonly #parse: (text: string, request?: RequestId) => ParsedValue;
   readonly #values = new WeakMap<Link, ParsedValue>();
+  /** The latest result of `parse`. Only one link may get it, because a machine may keep its parts. */
+  #latest: { readonly value: ParsedValue; readonly request: RequestId | undefined } | null = null;
 
   constructor(parse: (text: string, request?: RequestId) => ParsedValue) {
     this.#parse = parse;
   }
 
-  attach(link: Link, value: ParsedValue): void {
-    this.#values.set(link, value);
+  /** Parses a value that has no link yet. */
+  parse(text: string, request?: RequestId): ParsedValue {
+    this.#latest = { value: this.#parse(text, request), request };
+    return this.#latest.value;
   }
 
   /** Parses a link only if it is a peer's, or if a layer has made or changed it. */
   of(link: UpdateLink | UpdateWithRequestId): ParsedValue {
-    const attached = this.#values.get(link);
-    if (attached?.text === link.update) return attached;
-    const value = this.#parse(link.update, 'request' in link ? link.request : undefined);
-    this.attach(link, value);
+    const known = this.#values.get(link);
+    if (known?.text === link.update) return known;
+    const request = 'request' in link ? link.request : undefined;
+    const latest = this.#latest;
+    this.#latest = null;
+    const isLatest = latest?.value.text === link.update && latest.request === request;
+    const value = isLatest ? latest.value : this.#parse(link.update, request);
+    this.#values.set(link, value);
     return value;
   }
 

@@ -1,7 +1,8 @@
 /** Reads the groups of writes in a trace: see `store/groups.ts`. */
 
 import type { RequestMessage } from '../layers/clients/messages.ts';
-import { outcomeOfWrite, parseGroup, writeIdOf } from '../store/groups.ts';
+import { outcomeOfWrite } from '../store/group-outcome.ts';
+import { parseGroup, writeIdOf } from '../store/groups.ts';
 import type { AnsweredReply } from '../store/messages/messages.ts';
 
 const ANY_GROUP_ID = '0000000000000000-1-1';

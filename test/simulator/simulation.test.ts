@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ChainState, type ClientLink, EMPTY_CHAIN, isUpdate } from '../../src/chain.ts';
+import type { Drop } from '../../src/contracts.ts';
 import { serversThatMayOutlastLease } from '../../src/simulator/checks/clock-assumptions.ts';
 import { run, type Variant } from '../../src/simulator/run.ts';
 import type { Action } from '../../src/simulator/schedules/actions.ts';
@@ -97,7 +98,7 @@ for (const [variant, sizes, count, seconds, types] of RUNS) {
 longTest('proposing a request that is already in the chain violates no invariant', () => {
   const neverDropsRequests = (Base: ReplicaClass): ReplicaClass =>
     class Careless extends (Base as typeof PlainReplica) {
-      protected override reasonToDrop(link: ClientLink): string | null {
+      protected override reasonToDrop(link: ClientLink): Drop | null {
         const isChosen = 'request' in link && typeof this.requestStatus(link.request) === 'number';
         return isChosen ? null : super.reasonToDrop(link);
       }

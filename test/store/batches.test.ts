@@ -9,6 +9,7 @@ import {
   MAX_REMEMBERED_CLIENTS,
   type RequestId,
 } from '../../src/chain.ts';
+import type { Drop } from '../../src/contracts.ts';
 import { encodedBytes } from '../../src/fields.ts';
 import { isShortEnough } from '../../src/io/udp/udp-messenger.ts';
 import { ClientAnswers } from '../../src/layers/clients/answers.ts';
@@ -514,7 +515,7 @@ suite('A batch in the chain', () => {
 longTest('proposing an already chosen request again violates no invariant, even in a batch', () => {
   const withoutDeduplication = (Base: ReplicaClass): ReplicaClass =>
     class Careless extends (Base as typeof SmallStoreReplica) {
-      protected override reasonToDrop(link: ClientLink): string | null {
+      protected override reasonToDrop(link: ClientLink): Drop | null {
         const isChosen = 'request' in link && typeof this.requestStatus(link.request) === 'number';
         return isChosen ? null : super.reasonToDrop(link);
       }

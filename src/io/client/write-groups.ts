@@ -1,7 +1,8 @@
 /** Collects the writes of one turn of the event loop, and sends them as groups: see `groups.ts`. */
 import { performance } from 'node:perf_hooks';
 import { encodedBytes } from '../../fields.ts';
-import { formatGroup, MAX_GROUP_WRITES, outcomeOfWrite, writeIdOf } from '../../store/groups.ts';
+import { outcomeOfWrite } from '../../store/group-outcome.ts';
+import { formatGroup, MAX_GROUP_WRITES, writeIdOf } from '../../store/groups.ts';
 import { MAX_PART_BYTES } from '../../store/messages/messages.ts';
 import type { Limits, PoolResult, WriteRequest } from './session-pool.ts';
 

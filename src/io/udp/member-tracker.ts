@@ -18,28 +18,32 @@ import {
   splitAddress,
 } from '../cluster.ts';
 import type { Turns } from '../turns.ts';
-import type { Receiver, UdpMessenger } from './udp-messenger.ts';
 
 type Members = Readonly<Record<Uid, { readonly address: string }>>;
 
-declare module './udp-messenger.ts' {
-  interface Receiver {
-    /** The membership in the chain, if the cluster supports reconfiguration. */
-    readonly members?: Members | null;
-  }
+/** What the tracker reads of a replica. */
+export interface ReplicaWithMembers {
+  /** The membership in the chain, if the cluster supports reconfiguration. */
+  readonly members?: Members | null;
+}
+
+/** What the tracker needs of `UdpMessenger`. */
+interface TrackedMessenger {
+  waitsFor(): readonly Uid[];
+  setAddresses(addresses: Cluster): void;
 }
 
 /** A server that has not answered for this long is assumed to be down. */
 const ANSWER_TIMEOUT_MS = 3_000;
 
 export class MemberTracker {
-  readonly #messenger: UdpMessenger;
+  readonly #messenger: TrackedMessenger;
   readonly #uid: Uid;
   /** The address of each server, as listed in the cluster file. */
   readonly #configuredAddresses: Cluster;
   readonly #listenAddresses: readonly Address[];
   readonly #turns: Turns;
-  #receiver: Receiver | null = null;
+  #receiver: ReplicaWithMembers | null = null;
   /** The membership whose addresses were last passed to the transport. */
   #appliedMembers: Members | null = null;
   /** Addresses in the chain that are known to be stale, and are ignored. */
@@ -50,7 +54,7 @@ export class MemberTracker {
   #firstAskedAtMs: number | null = null;
 
   constructor(
-    messenger: UdpMessenger,
+    messenger: TrackedMessenger,
     uid: Uid,
     cluster: Cluster,
     listenAddresses: readonly Address[],
@@ -64,7 +68,7 @@ export class MemberTracker {
   }
 
   /** Reads the membership from `receiver` from now on. */
-  follow(receiver: Receiver): void {
+  follow(receiver: ReplicaWithMembers): void {
     this.#receiver = receiver;
   }
 

@@ -48,14 +48,14 @@ import type { Turns } from '../turns.ts';
 import { waitAtMost } from '../wait-at-most.ts';
 import { type Lookup, type LookupReport, systemLookup } from './address-book.ts';
 import { createEnvelope, isSealed, WRONG_KEY_REASON } from './encrypted-envelope.ts';
-import type { MemberTracker } from './member-tracker.ts';
+import type { MemberTracker, ReplicaWithMembers } from './member-tracker.ts';
 import { familyOf, type OnSendError } from './open-socket.ts';
 import type { PeerCheck } from './peer-check.ts';
 import { RejectionStreaks } from './rejection-streaks.ts';
 import { type Arrival, type TransportListener, UdpTransport } from './udp-transport.ts';
 
 /** The replica to which messages are delivered. */
-export interface Receiver {
+export interface Receiver extends ReplicaWithMembers {
   /** The name of the replica's cluster. It never changes. */
   readonly cluster: string;
   /** The servers that a message may name. The default is those in the cluster file. */

@@ -31,7 +31,7 @@ import {
   requestStatusOf,
   unbatchLink,
 } from '../../chain.ts';
-import type { AbstractAnswers, Refusal } from '../../contracts.ts';
+import type { AbstractAnswers, Drop, Refusal } from '../../contracts.ts';
 import type { ClientAddress } from '../../environment.ts';
 import type { ClientMessage, PrepareOrAccept, Reply } from '../../messages.ts';
 import { REASON } from '../../reasons.ts';
@@ -164,20 +164,21 @@ export function Requests<TBase extends Constructor<SubmitAsRequest>>(Base: TBase
     }
 
     /** Drops a link if its request is settled, if no client waits for it, or if it is too late. */
-    protected override reasonToDrop(link: ClientLink): string | null {
+    protected override reasonToDrop(link: ClientLink): Drop | null {
       if ('request' in link) {
         const status = this.requestStatus(link.request);
-        if (typeof status === 'number') return REASON.alreadyChosen(status);
-        if (status === 'overtaken') return 'a later request of the same client has taken effect';
-        if (status === 'forgotten') return REASON.tooOld;
+        if (typeof status === 'number') return { why: REASON.alreadyChosen(status) };
+        if (status === 'overtaken')
+          return { why: 'a later request of the same client has taken effect' };
+        if (status === 'forgotten') return { why: REASON.tooOld };
       }
-      if (!this.#isWanted(link)) return REASON.abandoned;
+      if (!this.#isWanted(link)) return { why: REASON.abandoned };
       const arrival =
         'request' in link ? this.#requests.get(link.request)?.arrival : this.#arrivals.get(link.id);
       if (arrival === undefined) return super.reasonToDrop(link);
-      if (this.arrivalOrder.isOvertaken(arrival)) return 'a later value has taken effect';
+      if (this.arrivalOrder.isOvertaken(arrival)) return { why: 'a later value has taken effect' };
       if (this.hasLeases && this.arrivalOrder.isTooOld(arrival))
-        return `it is over ${MAX_VALUE_AGE_MS / 1_000} s old`;
+        return { why: `it is over ${MAX_VALUE_AGE_MS / 1_000} s old` };
       return super.reasonToDrop(link);
     }
 
@@ -193,8 +194,8 @@ export function Requests<TBase extends Constructor<SubmitAsRequest>>(Base: TBase
     }
 
     /** Refuses the clients that waited for this link. */
-    protected override dropped(link: ClientLink, why: string, isFinal = false): void {
-      super.dropped(link, why, isFinal);
+    protected override dropped(link: ClientLink, why: string, isFinal = false, drop?: Drop): void {
+      super.dropped(link, why, isFinal, drop);
       for (const [requestId, { client }] of this.#takeWaiters(link)) {
         // The queue drops a link that is too long to send from this machine. A client can then try
         // another server. A forwarding server cannot, so its refusal is final.
@@ -204,6 +205,7 @@ export function Requests<TBase extends Constructor<SubmitAsRequest>>(Base: TBase
           why,
           master: this.master,
           isFinal: isFinal || isUndeliverable,
+          ...drop,
         });
       }
     }

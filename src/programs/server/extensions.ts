@@ -20,10 +20,15 @@ import { findKeptLinks } from '../../trace/kept-links.ts';
 import { type ExtendedOptions, toExtendedOptions } from './extension-options.ts';
 import { findMembers, findOwnAddress } from './find-members.ts';
 import type { CommandLine } from './flags.ts';
-import type { ServerOptions } from './process-host.ts';
+import type { PlainOptions } from './plain-options.ts';
 import { replicaFor } from './replica-for.ts';
 
 export type Extensions = ReturnType<typeof createExtensions>;
+
+export interface ServerOptions extends PlainOptions {
+  /** What the flags of parts II and III add; null if none is given. */
+  readonly extensions: Extensions | null;
+}
 
 /** Returns the options of a server with extensions. Throws a `Failure` if they are invalid. */
 export function withExtensions(commandLine: CommandLine): ServerOptions {

@@ -7,9 +7,9 @@ import type { ClientAnswers } from '../../layers/clients/answers.ts';
 import { LeaderTracking } from '../../layers/clients/tracking.ts';
 import type { MasterLeases } from '../../master-strategy.ts';
 import type { Constructor } from '../../replicated-value.ts';
+import type { ServerOptions } from './extensions.ts';
 import { parseCommandLine } from './flags.ts';
 import { toPlainOptions } from './plain-options.ts';
-import type { ServerOptions } from './process-host.ts';
 
 export { ProcessHost } from './process-host.ts';
 

@@ -36,9 +36,8 @@ import type { WrongStorageError } from '../../layers/lost-disk/storage-ids.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
 import { hideValues } from '../../trace/hidden-values.ts';
 import { proseColumns } from '../../trace/wrap-columns.ts';
-import type { Extensions } from './extensions.ts';
+import type { Extensions, ServerOptions } from './extensions.ts';
 import type { FoundMembers } from './find-members.ts';
-import type { PlainOptions } from './plain-options.ts';
 import type { AdviceOptions } from './recovery-advice.ts';
 import {
   adviceAfterStop,
@@ -52,11 +51,6 @@ import { describeWait } from './wait-advice.ts';
 const STANDARD_FILE_DESCRIPTORS = [0, 1, 2];
 const SIGNAL_EXIT_CODE_BASE = 128;
 const SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGTERM: 15 } as const;
-
-export interface ServerOptions extends PlainOptions {
-  /** What the flags of parts II and III add; null if none is given. */
-  readonly extensions: Extensions | null;
-}
 
 export class ProcessHost implements Host {
   readonly sinks: readonly Sink[];

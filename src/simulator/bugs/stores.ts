@@ -13,6 +13,7 @@ import type {
   UpdateWithRequestId,
 } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
+import type { Drop } from '../../contracts.ts';
 import type { PeerMessage, PrepareOrAccept } from '../../messages.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import { ungroup } from '../../store/groups.ts';
@@ -128,7 +129,7 @@ export const STORE_BUGS = defineBugs(CLUSTER_FEATURES, {
       }
 
       /** Keeps a queued request even if it was already chosen. */
-      protected override reasonToDrop(link: ClientLink): string | null {
+      protected override reasonToDrop(link: ClientLink): Drop | null {
         const isSettled = 'request' in link && this.requestStatus(link.request) !== 'new';
         return isSettled ? null : super.reasonToDrop(link);
       }
@@ -233,7 +234,7 @@ export const STORE_BUGS = defineBugs(CLUSTER_FEATURES, {
         return this.#isInBatch || super.takesEffect(link);
       }
 
-      protected override reasonToDrop(link: ClientLink): string | null {
+      protected override reasonToDrop(link: ClientLink): Drop | null {
         const isSettled = 'request' in link && this.requestStatus(link.request) !== 'new';
         return isSettled ? null : super.reasonToDrop(link);
       }
@@ -269,7 +270,7 @@ export const STORE_BUGS = defineBugs(CLUSTER_FEATURES, {
         return isOvertaken || super.takesEffect(link);
       }
 
-      protected override reasonToDrop(link: ClientLink): string | null {
+      protected override reasonToDrop(link: ClientLink): Drop | null {
         const isSettled = 'request' in link && this.requestStatus(link.request) !== 'new';
         return isSettled ? null : super.reasonToDrop(link);
       }

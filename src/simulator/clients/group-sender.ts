@@ -7,7 +7,8 @@ import type { RequestId } from '../../chain.ts';
 import type { Timer } from '../../environment.ts';
 import type { ClientSession, Options, Outcome } from '../../layers/clients/session.ts';
 import type { ClientMessage } from '../../messages.ts';
-import { formatGroup, outcomeOfWrite, writeIdOf } from '../../store/groups.ts';
+import { outcomeOfWrite } from '../../store/group-outcome.ts';
+import { formatGroup, writeIdOf } from '../../store/groups.ts';
 import type { Random } from '../world/random.ts';
 import type { World } from '../world/world.ts';
 

@@ -4,8 +4,6 @@ export const STORE_REASON = {
   unexpectedChunk: 'I am not waiting for this part',
   // Why a server refuses a group of writes.
   splitGroup: 'not all writes of this group can be taken: send each alone',
-  // Why a server does not propose a create-only lock.
-  wouldRenew: 'it could renew a lock of the same owner',
   // Why a server refuses a membership change.
   nameUsed: (uid: string, freeName: string) =>
     `the name ${uid} was given before: take a new one, like ${freeName}`,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClientLink, Link } from '../../../src/chain.ts';
-import type { AbstractQueue, AbstractResolution, Refusal } from '../../../src/contracts.ts';
+import type { AbstractQueue, AbstractResolution, Drop, Refusal } from '../../../src/contracts.ts';
 import { ClientAnswers } from '../../../src/layers/clients/answers.ts';
 import { LeaderTracking } from '../../../src/layers/clients/tracking.ts';
 import { Rejoin } from '../../../src/layers/lost-disk/rejoin-strategy.ts';
@@ -35,7 +35,7 @@ function SingleLinkQueue<TBase extends Constructor<ReplicatedValue>>(Base: TBase
       this.pursue();
     }
 
-    protected reasonToDrop(_link: ClientLink): string | null {
+    protected reasonToDrop(_link: ClientLink): Drop | null {
       return null;
     }
 

@@ -8,7 +8,7 @@ import {
   requestStatusOf,
 } from '../../../chain.ts';
 import type { Uid } from '../../../composable-paxos.ts';
-import type { Refusal } from '../../../contracts.ts';
+import type { Drop, Refusal } from '../../../contracts.ts';
 import type { ClientAddress, Environment } from '../../../environment.ts';
 import type { ClientMessage, PrepareOrAccept, Reply } from '../../../messages.ts';
 import { ReplicatedValue } from '../../../replicated-value.ts';
@@ -170,8 +170,10 @@ export const CLIENT_BUGS = defineBugs(BASIC_CLUSTER, {
         super.ask(message);
       }
 
-      protected override reasonToDrop(link: Parameters<UpdateQueue['enqueue']>[0]): string | null {
-        return link.id === this.#proposed ? 'it was proposed once' : super.reasonToDrop(link);
+      protected override reasonToDrop(link: Parameters<UpdateQueue['enqueue']>[0]): Drop | null {
+        return link.id === this.#proposed
+          ? { why: 'it was proposed once' }
+          : super.reasonToDrop(link);
       }
     },
   },
