@@ -72,9 +72,6 @@ export function encodeDatagram(
   return encoder.encode(JSON.stringify(Object.assign(head, message, extraFields)));
 }
 
-/** The prefix of the error for a message type that has no schema. */
-export const UNKNOWN_TYPE = 'unknown type';
-
 /** A `refused` reply allows 200 characters, which must hold a prefix as well as the reason. */
 const MAX_REASON_LENGTH = 150;
 const EXAMPLE = '{"type":"propose","value":"hello"}';
@@ -86,6 +83,7 @@ export interface Rejection {
   /** The request id, if a client expects a reply. The server can then reply with a refusal. */
   readonly asked?: RequestId;
   readonly isOtherCluster?: true;
+  readonly isUnknownType?: true;
 }
 
 export type Decoded = { readonly seq: number; readonly message: Message } | Rejection;
@@ -133,7 +131,9 @@ export function decodeFields(
   }
 
   const schema = schemaOf(type);
-  if (schema === undefined) return rejection(describeUnknownType(type), fields);
+  if (schema === undefined) {
+    return { ...rejection(describeUnknownType(type), fields), isUnknownType: true };
+  }
   if (cluster !== null && Object.hasOwn(MESSAGE_SCHEMAS.peer, type)) {
     // Check the cluster first: another cluster's message may have fields that are invalid here.
     const clusterError = validateClusterName(fields['cluster'], cluster);
@@ -178,7 +178,7 @@ function describeUnknownType(type: string): string {
   const examples = Object.keys({ ...CLIENT_SCHEMAS, ...PEER_SCHEMAS }).join(', ');
   const advice =
     suggestion === undefined ? `expected a type like ${examples}` : `did you mean "${suggestion}"?`;
-  return `${UNKNOWN_TYPE} ${excerpt(type)}: ${advice}`;
+  return `unknown type ${excerpt(type)}: ${advice}`;
 }
 
 function withoutUnknownFields(fields: DatagramFields, schema: Fields): DatagramFields {

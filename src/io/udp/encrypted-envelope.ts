@@ -85,7 +85,7 @@ const DATA = 0;
 const HANDSHAKE = 1;
 const UNKNOWN_SESSION = '00'.repeat(SESSION_BYTES);
 
-export const WRONG_KEY_REASON = 'it is not sealed with our key';
+const WRONG_KEY = { rejected: 'it is not sealed with our key', isWrongKey: true } as const;
 const MAX_REMEMBERED_SENDERS = 10_000;
 /** The maximum number of first-contact bodies kept for resending after the handshake. */
 export const MAX_PENDING_BODIES = 16;
@@ -148,14 +148,14 @@ export class EncryptedEnvelope implements Envelope {
   open(datagram: Uint8Array, isAllowedSender: (name: string) => boolean): OpenedDatagram {
     const bytes = Buffer.from(datagram.buffer, datagram.byteOffset, datagram.byteLength);
     const header = readHeader(bytes);
-    if (header === null) return { rejected: WRONG_KEY_REASON };
+    if (header === null) return WRONG_KEY;
     const { from, senderSession } = header;
     const sender = this.#senders.get(senderSession) ?? {
       key: deriveSessionKey(this.#key, senderSession),
       window: new ReplayWindow(),
     };
     const body = decrypt(sender.key, header, bytes);
-    if (body === null) return { rejected: WRONG_KEY_REASON };
+    if (body === null) return WRONG_KEY;
 
     // The header is authentic. Nothing is remembered or answered before this point.
     if (header.to !== this.#name) return { rejected: 'it is sealed for another receiver' };

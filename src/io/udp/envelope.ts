@@ -23,8 +23,13 @@ export type OpenedDatagram =
   | { readonly from: string | null; readonly body: Uint8Array }
   /** A handshake step: there is nothing to deliver, but the caller must send these answers back. */
   | { readonly answers: readonly Uint8Array[] }
-  /** Rejected, with a short reason. */
-  | { readonly rejected: string };
+  | RejectedDatagram;
+
+export interface RejectedDatagram {
+  /** A short reason. */
+  readonly rejected: string;
+  readonly isWrongKey?: true;
+}
 
 /** Passes datagrams through unchanged, without encryption or authentication. */
 export const NO_AUTHENTICATION: Envelope = {

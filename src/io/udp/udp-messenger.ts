@@ -20,7 +20,6 @@ import {
   PROTOCOL_VERSION,
   parseDatagram,
   schemaOf,
-  UNKNOWN_TYPE,
   validateClusterName,
 } from '../../datagrams.ts';
 import type { ClientAddress, Messenger } from '../../environment.ts';
@@ -47,7 +46,7 @@ import {
 import type { Turns } from '../turns.ts';
 import { waitAtMost } from '../wait-at-most.ts';
 import { type Lookup, type LookupReport, systemLookup } from './address-book.ts';
-import { createEnvelope, isSealed, WRONG_KEY_REASON } from './encrypted-envelope.ts';
+import { createEnvelope, isSealed } from './encrypted-envelope.ts';
 import type { MemberTracker, ReplicaWithMembers } from './member-tracker.ts';
 import { familyOf, type OnSendError } from './open-socket.ts';
 import type { PeerCheck } from './peer-check.ts';
@@ -114,7 +113,7 @@ export class UdpMessenger implements Messenger {
     if ('rejected' in arrival) {
       const { source, rejected } = arrival;
       const isPeer = this.#transport.addressBook.has(source);
-      if (isPeer && rejected === WRONG_KEY_REASON) this.#warn({ kind: 'other key', peer: source });
+      if (isPeer && arrival.isWrongKey) this.#warn({ kind: 'other key', peer: source });
       return this.#reject(source, rejected);
     }
     const { peer, body } = arrival;
@@ -136,7 +135,7 @@ export class UdpMessenger implements Messenger {
     const decoded = decodeFields(fields, knownServers, this.#clusterName);
     if ('rejected' in decoded) {
       const { rejected, asked } = decoded;
-      if (rejected.startsWith(UNKNOWN_TYPE) && this.#rejectIfMisconfigured(arrival, asked)) return;
+      if (decoded.isUnknownType && this.#rejectIfMisconfigured(arrival, asked)) return;
       if (decoded.isOtherCluster) this.#warnOfOtherCluster(source, fields);
       if (peer === null && asked !== undefined) this.#refuseAsRetryable(client, asked, rejected);
       if (peer === null || decoded.isOtherCluster) return this.#reject(source, rejected);

@@ -13,7 +13,7 @@ import type { ClientAddress } from '../../environment.ts';
 import { describeError, errorCodeOf } from '../cli/failure.ts';
 import { type Address, type Cluster, formatAddress, isLoopback, splitAddress } from '../cluster.ts';
 import { AddressBook, type AddressBookOptions } from './address-book.ts';
-import { type Envelope, isClientName } from './envelope.ts';
+import { type Envelope, isClientName, type RejectedDatagram } from './envelope.ts';
 import { Fragmenter, isFragmentationDatagram } from './fragmentation.ts';
 import {
   describeBindError,
@@ -179,7 +179,7 @@ export class UdpTransport {
    * rejected. Returns null if there is nothing to deliver, as for a handshake or an incomplete
    * message.
    */
-  open(bytes: Uint8Array, from: Address): Arrival | { source: string; rejected: string } | null {
+  open(bytes: Uint8Array, from: Address): Arrival | (RejectedDatagram & { source: string }) | null {
     const { addressBook } = this;
     const address = formatAddress(from);
     const serverAtAddress = addressBook.ownerOf(address);
