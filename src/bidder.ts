@@ -41,7 +41,7 @@ export function Bidder<TBase extends Constructor<ReplicatedValue>>(Base: TBase) 
       else super.prepare();
     }
 
-    /** Whether this server has rivals. A master has none. */
+    /** Whether this server has rivals: always, until chapter 11 elects a master. */
     protected get placesBids(): boolean {
       return !this.hasLeases;
     }

@@ -122,7 +122,7 @@ export abstract class Guards extends ExtensionHooks {
 
   /**
    * Saves the state, even an empty one, if the disk has none. Safety does not need this save, but
-   * shared runs depend on it.
+   * without it, the runs that users keep as playground URLs would replay differently.
    */
   protected saveIfStateless(): void {
     if (this.#storage?.isEmpty) this.save();

@@ -9,7 +9,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { describeError, UsageError } from '../cli/failure.ts';
-import { readText } from '../cli/text-file.ts';
+import { decodeTextFile, readTextBytes } from '../cli/text-file.ts';
 import { readSecretText } from '../udp/shared-key.ts';
 
 /** The limit for the key's file, which may also hold a whole chain of certificates. */
@@ -83,6 +83,8 @@ export class Certificate {
     }
     for (const text of warnings)
       if (!this.#warnings.includes(text)) this.#report(`warning: ${text}`);
+    const isCured = !isRenewed && this.#warnings.length > 0 && warnings.length === 0;
+    if (isCured && this.#fileProblem === null) this.#report('HTTPS can use its certificate again');
     this.#warnings = warnings;
     return isRenewed;
   }
@@ -103,7 +105,12 @@ export class Certificate {
     const cert = useFile('certificate', this.#certFile, () => {
       // Opening a pipe again would block the server.
       if (!statSync(this.#certFile).isFile()) throw new Error('it is not a regular file');
-      return readText(this.#certFile);
+      const bytes = readTextBytes(this.#certFile);
+      try {
+        return decodeTextFile(bytes);
+      } catch {
+        throw new Error('it is not text: expected a certificate in PEM format, not DER');
+      }
     });
     const readKey = () => readSecretText(this.#keyFile, MAX_PEM_BYTES);
     return { cert, key: useFile('private key', this.#keyFile, readKey) };

@@ -251,7 +251,7 @@ async function getHealth({ replica, clients }: RequestContext): Promise<HttpResp
   const { uid, uids } = replica;
   const waitsFor = clients.ownServer?.waitsFor() ?? [];
   if (waitsFor.length > 0) {
-    const why = `this server has no vote yet: it waits for ${waitsFor.join(', ')} to vouch for it`;
+    const why = `this server has no vote yet: it has asked ${waitsFor.join(', ')} to vouch for it`;
     throw unavailableError(why, { server: uid, reached: [], waitsFor });
   }
   const responders = [...(await clients.pingQuorum(HEALTH_TIMEOUT_MS))].sort();

@@ -121,7 +121,7 @@ export function toAppliedCommand(
     const { instanceNumber, answer, requestId, isVersion = false, commandHash } = result.reply;
     const mayBeReused = 'request-id' in headers && commandHash !== undefined;
     if (mayBeReused && !commands.map(hashCommand).includes(commandHash)) {
-      const message = `Request-Id ${requestId} was used for a different request: use a new one`;
+      const message = `the digits of Request-Id ${requestId} were used for a different request: choose new ones`;
       throw new HttpError(409, message, { extraFields: { requestId } });
     }
     return { instanceNumber, instance: isVersion ? null : instanceNumber, answer, requestId };
@@ -220,7 +220,7 @@ export async function runQuery(context: RequestContext, queryText: string): Prom
   const result = await clients.sendRequest(request, { timeoutMs: patienceMs, mayMove: !isLocal });
   if (result.outcome === 'answered' && result.reply.type === 'found') return result.reply;
   throw unavailableError(
-    `no server could answer the read within ${patienceMs} ms (${failureReasonOf(result)})`,
+    `no quorum has confirmed the read within ${patienceMs} ms (${failureReasonOf(result)})`,
   );
 }
 

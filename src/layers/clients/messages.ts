@@ -162,7 +162,7 @@ export function refusalWhileWaiting(
 ): RefusedReply | null {
   const isLocal = message.type === 'status' || ('isLocal' in message && message.isLocal);
   if (waitsFor.length === 0 || message.type === 'propose' || isLocal) return null;
-  const why = `I have no vote yet: I wait for ${waitsFor.join(', ')}`;
+  const why = `I have no vote yet: I have asked ${waitsFor.join(', ')}`;
   const { requestId } = message;
   return { type: 'refused', requestId, why, master: null, isFinal: false, waitsFor: [...waitsFor] };
 }

@@ -205,7 +205,7 @@ export function formatStatusReport(
 }
 
 export function formatWait(peers: readonly Uid[]): string {
-  return `it waits for ${formatList(peers)} to vouch for its state`;
+  return `it has asked ${formatList(peers)} to vouch for its state`;
 }
 
 /** Says in a few words why a server has no vote. Returns no words if it has one. */

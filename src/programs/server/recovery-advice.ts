@@ -37,7 +37,10 @@ export function adviceToStartOver(options: AdviceOptions): string[] {
   if (!isSharedDirectory(options)) {
     return [`${stopAll}, and set aside the files of all of them: see ${SECTION.reset}.`];
   }
-  return [`${stopAll}, and run:`, `    rm -r ${shellQuote(options.stateDirectory)}`];
+  return [
+    `${stopAll}, and delete every cluster in the directory:`,
+    `    rm -r ${shellQuote(options.stateDirectory)}`,
+  ];
 }
 
 /** Tests whether the servers share a directory that holds nothing but their states. */

@@ -1,5 +1,6 @@
 /** Tests the dates and the renewal of a server's certificate. */
 import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
 import { unlinkSync } from 'node:fs';
 import { test } from 'node:test';
 import { openCertificate, SHORT_LIVED_TLS, TEST_TLS } from '../../support/certificate.ts';
@@ -24,6 +25,7 @@ test('Certificate keeps its credentials if the new ones are bad, and says why on
   for (const [renewal, why] of [
     [null, /https\.crt cannot be used: no such file/],
     [{ ...TEST_TLS, cert: TEST_TLS.cert.slice(0, 200) }, /expected a certificate/],
+    [{ ...TEST_TLS, cert: new X509Certificate(TEST_TLS.cert).raw }, /in PEM format/],
     [{ ...TEST_TLS, key: SHORT_LIVED_TLS.key }, /https\.key cannot be used: it does not belong/],
     [SHORT_LIVED_TLS, /https\.crt, the certificate expired/],
   ] as const) {
@@ -35,6 +37,9 @@ test('Certificate keeps its credentials if the new ones are bad, and says why on
     assert.equal(reports.lines.length, 1);
     assert.match(reports.lines.join(), /^warning: HTTPS keeps its certificate: /);
     assert.match(reports.lines.join(), why);
+    write(TEST_TLS);
+    certificate.refresh(AFTER);
+    assert.deepEqual(reports.lines.slice(1), ['HTTPS can use its certificate again']);
   }
 });
 

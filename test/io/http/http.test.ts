@@ -427,11 +427,11 @@ suite('when the HTTP server cannot complete a request,', () => {
       server.request('PUT', '/kv/a', {}, 'x'),
       server.assertExchanges([
         'GET /kv/a',
-        /^503 .*"no server could answer the read within 600 ms \(/,
+        /^503 .*"no quorum has confirmed the read within 600 ms \(/,
       ]),
       server.assertExchanges([
         'GET /kv',
-        /^503 .*"no server could answer the read within 600 ms \(/,
+        /^503 .*"no quorum has confirmed the read within 600 ms \(/,
       ]),
       server.assertExchanges([
         'GET /health',

@@ -98,11 +98,11 @@ suite('The founding', () => {
     const port = await freePort();
     await Promise.all([start(a, '--http', `${port}`), start(b)]);
     await says(a, /A has no state yet, so it asks C to vouch/);
-    await assertTimesOut(cluster, /has no vote: it waits for C/);
+    await assertTimesOut(cluster, /has no vote: it has asked C/);
     const watch = startProgram(t, 'client.ts', ['--watch', '--cluster', cluster.clusterFile]);
     await watch.waitForOutput(/A #1 .* \(waits for C\) \| B /);
     const status = await client(cluster, 'A', '--status');
-    assert.match(status.stdout, /none yet: it waits for C/);
+    assert.match(status.stdout, /none yet: it has asked C/);
     const health = await fetch(`http://127.0.0.1:${port}/health`);
     assert.deepEqual([health.status, (await health.json()).waitsFor], [503, ['C']]);
     await says(a, /A still waits: start C\..*restart it\sonce with --new-cluster/s);
