@@ -69,6 +69,7 @@ const FIXED_MEMBERS_BUGS = defineBugs(['leases', 'heartbeats'], {
   },
   'own-window': {
     description: "a server honours a heartbeat for its own --lease, not for the holder's",
+    firstSeed: 7,
     ...TWO_MASTERS,
     replicaClass: class OwnWindow extends HeartbeatReplica {
       override receive(from: Uid, message: PeerMessage): void {

@@ -27,6 +27,7 @@ export const JOURNAL_BUGS = defineBugs(['journal'], {
   },
   'torn-line-kept': {
     description: 'a torn line is not erased, and the next one is written after it',
+    firstSeed: 4,
     invariants: [INVARIANT.liveness],
     faults: [FAULT.powerCuts, FAULT.failedSaves],
     skippedSaveSteps: [JOURNAL_STEP.eraseTornLine],
@@ -40,6 +41,7 @@ export const JOURNAL_BUGS = defineBugs(['journal'], {
   'hole-taken-for-bad': {
     description:
       'a last line whose end reached the disk before its middle is treated as damaged, not as torn',
+    firstSeed: 60,
     invariants: [INVARIANT.liveness],
     faults: [FAULT.powerCuts, FAULT.failedSaves],
     skippedSaveSteps: [JOURNAL_STEP.tolerateMissingSectors],

@@ -94,6 +94,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   {
     name: 'proposes-what-it-saw',
     description: 'a server that recovers an instance proposes only its own pre-accept reply',
+    firstSeed: 5,
     invariants: [INVARIANT.stability, INVARIANT.correctReplies, INVARIANT.sameExecutionOrder],
     breaking: withInstances(
       (Base) =>
@@ -110,6 +111,7 @@ export const LEADERLESS_BUG_MIXINS: readonly LeaderlessBug[] = [
   {
     name: 'forgets-accepted',
     description: 'a promise reports the pre-accept reply, and not what was accepted since',
+    firstSeed: 10,
     invariants: [INVARIANT.agreement, INVARIANT.stability],
     breaking: withInstances(
       (Base) =>

@@ -65,6 +65,7 @@ export const MEMBERSHIP_BUGS = defineBugs(['members'], {
   },
   'lease-ends-with-member': {
     description: 'when a master is removed, the others do not wait for the end of its lease',
+    firstSeed: 7,
     invariants: [INVARIANT.oneMaster, INVARIANT.correctReplies],
     replicaClass: class LeaseEndsWithMember extends MembersMasterReplica {
       /** Honours a lease only while its holder is a member. */
@@ -108,6 +109,7 @@ export const MEMBERSHIP_BUGS = defineBugs(['members'], {
   },
   'confirms-by-itself': {
     description: 'a server whose state may be stale confirms a change that it believes is made',
+    firstSeed: 66,
     invariants: [INVARIANT.correctReplies],
     replicaClass: class ConfirmsWhileStale extends MembersReplica {
       /** Confirms a change, without first checking that this server is up to date. */

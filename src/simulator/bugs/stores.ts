@@ -82,6 +82,7 @@ export const STORE_BUGS = defineBugs(CLUSTER_FEATURES, {
   },
   'snapshot-of-later': {
     description: 'a snapshot is written from a state that has changed in the meantime',
+    firstSeed: 24,
     invariants: [INVARIANT.noServerFails, INVARIANT.liveness, INVARIANT.sameState],
     faults: [FAULT.crashes, FAULT.loadBursts, FAULT.messageLoss],
     replicaClass: class SnapshotsOfLater extends SmallStoreReplica {
@@ -120,6 +121,7 @@ export const STORE_BUGS = defineBugs(CLUSTER_FEATURES, {
   },
   'applies-twice': {
     description: 'a command whose request is chosen twice is executed twice',
+    firstSeed: 5,
     invariants: [INVARIANT.correctReplies],
     faults: [FAULT.messageLoss, FAULT.lateDatagrams, FAULT.partitions],
     replicaClass: class AppliesTwice extends SmallStoreReplica {
@@ -154,6 +156,7 @@ export const STORE_BUGS = defineBugs(CLUSTER_FEATURES, {
   },
   'links-as-they-come': {
     description: 'a server that catches up applies links out of order',
+    firstSeed: 4,
     invariants: [INVARIANT.stability, INVARIANT.sameState],
     replicaClass: class LinksAsTheyCome extends SmallStoreReplica {
       override receive(from: Uid, message: PeerMessage): void {
@@ -165,6 +168,7 @@ export const STORE_BUGS = defineBugs(CLUSTER_FEATURES, {
   },
   'cut-too-early': {
     description: 'the log is truncated before the snapshot that replaces its oldest links is saved',
+    firstSeed: 10,
     invariants: [INVARIANT.noServerFails],
     replicaClass: class CutTooEarly extends SmallStoreReplica {
       #snapshotInstance = 1;
@@ -242,6 +246,7 @@ export const STORE_BUGS = defineBugs(CLUSTER_FEATURES, {
   },
   'group-after-retry': {
     description: 'a new group executes all its writes, even one whose retry was chosen first',
+    firstSeed: 6,
     invariants: [INVARIANT.correctReplies],
     faults: [FAULT.messageLoss, FAULT.lateDatagrams],
     replicaClass: class GroupAfterRetry extends SmallStoreReplica {
@@ -262,6 +267,7 @@ export const STORE_BUGS = defineBugs(CLUSTER_FEATURES, {
   },
   'overtaken-request': {
     description: 'a request is executed after a later one of its client',
+    firstSeed: 21,
     invariants: [INVARIANT.correctReplies],
     faults: [FAULT.messageLoss, FAULT.lateDatagrams, FAULT.partitions],
     replicaClass: class OvertakenRequests extends SmallStoreReplica {

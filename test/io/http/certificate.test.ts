@@ -25,7 +25,7 @@ test('Certificate keeps its credentials if the new ones are bad, and says why on
   for (const [renewal, why] of [
     [null, /https\.crt cannot be used: no such file/],
     [{ ...TEST_TLS, cert: TEST_TLS.cert.slice(0, 200) }, /expected a certificate/],
-    [{ ...TEST_TLS, cert: new X509Certificate(TEST_TLS.cert).raw }, /in PEM format/],
+    [{ ...TEST_TLS, cert: new X509Certificate(TEST_TLS.cert).raw as never }, /in PEM format/],
     [{ ...TEST_TLS, key: SHORT_LIVED_TLS.key }, /https\.key cannot be used: it does not belong/],
     [SHORT_LIVED_TLS, /https\.crt, the certificate expired/],
   ] as const) {

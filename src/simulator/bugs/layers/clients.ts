@@ -161,6 +161,7 @@ export const CLIENT_BUGS = defineBugs(BASIC_CLUSTER, {
   },
   'proposes-once': {
     description: 'a value leaves the queue once it is proposed, chosen or not',
+    firstSeed: 28,
     invariants: [INVARIANT.liveness],
     replicaClass: class ProposesOnce extends PlainReplica {
       #proposed: LinkId | null = null;

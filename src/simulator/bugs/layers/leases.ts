@@ -54,6 +54,7 @@ export const LEASE_BUGS = defineBugs(BASIC_CLUSTER, {
   },
   'number-one-again': {
     description: 'a master uses the reserved number even where its acceptor has made a promise',
+    firstSeed: 20,
     invariants: [INVARIANT.adoptsAcceptedValue],
     leases: true,
     faults: [
@@ -94,6 +95,7 @@ export const LEASE_BUGS = defineBugs(BASIC_CLUSTER, {
   'lease-from-result': {
     description:
       'a master counts its lease from when it learned the result, not from when it asked',
+    firstSeed: 24,
     invariants: [INVARIANT.oneMaster, INVARIANT.correctReplies],
     leases: true,
     faults: [FAULT.fadingConnections],
@@ -151,6 +153,7 @@ export const LEASE_BUGS = defineBugs(BASIC_CLUSTER, {
   },
   'unknown-lease-is-free': {
     description: 'after a restart or a catch-up, a server ignores a lease of unknown age',
+    firstSeed: 7,
     invariants: [INVARIANT.oneMaster],
     leases: true,
     replicaClass: class UnknownLeaseIsFree extends MasterReplica {
@@ -171,6 +174,7 @@ export const LEASE_BUGS = defineBugs(BASIC_CLUSTER, {
   },
   'promises-to-anybody': {
     description: 'a server promises to other proposers while it should honour a lease',
+    firstSeed: 84,
     invariants: [INVARIANT.oneMaster],
     leases: true,
     faults: [FAULT.extremeClockDrift, FAULT.partitions, FAULT.crashes],
@@ -195,6 +199,7 @@ export const LEASE_BUGS = defineBugs(BASIC_CLUSTER, {
   'monotonic-clock-only': {
     description:
       'a master measures its lease only by the monotonic clock, which may stop during sleep',
+    firstSeed: 13,
     invariants: [INVARIANT.oneMaster],
     leases: true,
     faults: [FAULT.machineSleeps],
@@ -211,6 +216,7 @@ export const LEASE_BUGS = defineBugs(BASIC_CLUSTER, {
   'jump-keeps-lease': {
     description:
       'a master that catches up stays master, even if the chain names another one by now',
+    firstSeed: 5,
     invariants: [INVARIANT.sameState],
     leases: true,
     replicaClass: class JumpKeepsTheLease extends MasterReplica {

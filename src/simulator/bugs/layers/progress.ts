@@ -46,6 +46,7 @@ export const PROGRESS_BUGS = defineBugs(BASIC_CLUSTER, {
   },
   'repetition-is-news': {
     description: 'a server keeps waiting for a proposer that only retransmits and gets no answer',
+    firstSeed: 33,
     invariants: [INVARIANT.liveness],
     servers: 5,
     faults: [FAULT.faultyMinority],
@@ -68,6 +69,7 @@ export const PROGRESS_BUGS = defineBugs(BASIC_CLUSTER, {
   },
   'empty-rounds': {
     description: 'after every timeout a server starts a round, although it found no accepted value',
+    firstSeed: 6,
     invariants: [INVARIANT.liveness],
     replicaClass: class EmptyRounds extends PlainReplica {
       protected override get mayBeUnfinished(): boolean {

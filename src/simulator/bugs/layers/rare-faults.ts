@@ -35,6 +35,7 @@ export const RARE_FAULT_BUGS = defineBugs(BASIC_CLUSTER, {
   },
   'asks-too-few': {
     description: 'a server that has lost its disk polls too few peers before it votes again',
+    firstSeed: 33,
     invariants: [INVARIANT.promisesOnlyGrow],
     faults: [FAULT.lostDisks, FAULT.partitions, FAULT.messageLoss],
     replicaClass: class AsksTooFew extends PlainReplica {
@@ -45,6 +46,7 @@ export const RARE_FAULT_BUGS = defineBugs(BASIC_CLUSTER, {
   },
   'asks-itself': {
     description: 'a server that has lost its disk counts itself among the peers that it polls',
+    firstSeed: 33,
     invariants: [INVARIANT.promisesOnlyGrow],
     faults: [FAULT.lostDisks, FAULT.partitions, FAULT.messageLoss],
     replicaClass: class AsksItself extends PlainReplica {
@@ -107,6 +109,7 @@ export const RARE_FAULT_BUGS = defineBugs(BASIC_CLUSTER, {
   },
   'doubts-for-ever': {
     description: 'a proposal number that was rejected once as too high is rejected forever',
+    firstSeed: 38,
     invariants: [INVARIANT.liveness],
     faults: [FAULT.forgedMessages, FAULT.faultyMinority],
     replicaClass: class DoubtsForEver extends PlainReplica {
