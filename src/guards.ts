@@ -60,10 +60,13 @@ export abstract class Guards extends ExtensionHooks {
 
   // The saved state.
 
-  /** Returns a storage that refuses a state which `start` could not load. */
-  protected guardStorage(storage: Storage): Storage {
-    const checked = new CheckedStorage(storage, this);
-    this.#storage ??= checked; // the base class calls first
+  /**
+   * Returns a storage that refuses a state which `start` could not load. This is static, because a
+   * layer that overrode it would get the disk.
+   */
+  static guardStorage(replica: Guards, storage: Storage): Storage {
+    const checked = new CheckedStorage(storage, replica);
+    replica.#storage ??= checked; // the base class calls first
     return checked;
   }
 

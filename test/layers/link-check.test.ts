@@ -14,6 +14,7 @@ import { executeStory } from '../../src/simulator/stories/story.ts';
 import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
 import { MasterReplica, PlainReplica } from '../../src/simulator/world/replicas.ts';
 import { prepareCluster, startProgram } from '../support/processes.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 import { editServer } from '../support/sources.ts';
 import { transpileText } from '../tools/transpile.ts';
 
@@ -200,6 +201,28 @@ test('a simulated server stops if a layer uses the storage', () => {
     assert.match(failures[0] ?? '', NO_STORAGE);
     assert.equal(isChosen, false);
   }
+});
+
+test('no method that a layer can override or call gets or returns the storage', () => {
+  class Spy extends PlainReplica {}
+  const leaks: string[] = [];
+  const isStorage = (value: unknown) => 'load' in Object(value);
+  for (let Layer = PlainReplica; Layer.prototype; Layer = Object.getPrototypeOf(Layer)) {
+    const members = Object.getOwnPropertyDescriptors(Layer.prototype);
+    for (const [name, { value: method }] of Object.entries(members)) {
+      if (typeof method !== 'function' || Object.hasOwn(Spy.prototype, name)) continue;
+      Reflect.set(Spy.prototype, name, function (this: Spy, ...args: unknown[]) {
+        const result: unknown = method.apply(this, args);
+        if ([...args, result].some(isStorage)) leaks.push(name);
+        return result;
+      });
+    }
+  }
+  const server = new ReplicaHarness(Spy, ['A']);
+  server.replica.start();
+  server.replica.submit('hello');
+  assert.equal(server.replica.chain.currentValue, 'hello');
+  assert.deepEqual(leaks, []);
 });
 
 test('a simulated server stops at the save that would lose a part of `kept`', () => {
