@@ -128,6 +128,18 @@ suite('A quorum read', () => {
     assert.ok(server.decisions.length >= decisionCount);
   });
 
+  test('with a long query is refused while many reads wait, but not once they are abandoned', () => {
+    const server = startServer(['A', 'B', 'C']);
+    const longQuery = `get "${'\\u0001'.repeat(100)}"`;
+    for (let number = 1; number <= 100; number += 1) read(server, number);
+    read(server, 101, longQuery);
+    server.wait(REQUEST_EXPIRY_MS + 1);
+    read(server, 102, longQuery);
+    reportExtent(server, 'B', 1);
+    const outcomes = server.replies.map((reply) => `${reply.requestId} ${reply.type}`);
+    assert.deepEqual(outcomes, [`${requestId(101)} refused`, `${requestId(102)} found`]);
+  });
+
   test('ignores replies to a different extent_request', () => {
     const server = startServer();
     read(server);
