@@ -45,6 +45,7 @@ import {
   createEpaxosLink,
   createNoOp,
   type EpaxosLink,
+  isBarrier,
   isNoOp,
   sortedUnique,
 } from './links.ts';
@@ -449,7 +450,8 @@ export class Leaderless extends Instances {
     for (const number of dependencies) {
       if (!this.executedInstances.has(number)) this.getOrCreateInstance(number);
     }
-    const node = graphNode(dependencies, interferesWithAll(commandOf(link)));
+    // A floor keeps its place in a cycle, so that its owner's later writes come after it.
+    const node = graphNode(dependencies, isBarrier(commandOf(link)));
     for (const ready of this.#order.add(instanceNumber, node)) this.#readyComponents.push(ready);
   }
 

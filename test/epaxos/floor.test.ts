@@ -21,3 +21,17 @@ test('leaderless servers agree on the versions of writes that race with a floor'
     assert.equal(rescueLeaderlessKeys(states).highestNumber, token);
   }
 });
+
+test('a write that reaches a leaderless server after a floor gets a version above it', () => {
+  const cluster = new Cluster();
+  const { network } = cluster.world;
+  // A write that overtakes the floor at a peer forms a cycle with it.
+  network.conditions = { ...network.conditions, maxDelayMs: 30 };
+  for (let floor = 1_000; floor <= 10_000; floor += 1_000) {
+    for (const line of [`floor ${floor}`, 'set a 1']) cluster.ask('A', 'request', line);
+    cluster.run(500);
+    cluster.ask('B', 'query', 'entry a');
+    cluster.run(200);
+    assert.ok(Number.parseInt(cluster.answers.at(-1) ?? '', 10) >= floor, cluster.answers.join());
+  }
+});
