@@ -1,10 +1,7 @@
 /**
- * Error messages and advice for a server that cannot start from its state, or must stop. Discarding
- * a state discards its promises, which can lose a chosen value. So the advice names harmless causes
- * first: a missing flag, the file of another server, another version. It gives the next step, and
- * leaves procedures to the manual.
- *
- * A state is *intact* if its checksum is valid.
+ * Error messages and advice for a server that cannot start from its state, or must stop. Each gives
+ * the cause and the next step, and leaves procedures to the manual. Discarding a state discards its
+ * promises, which can lose a chosen value. So the step that keeps the data comes first.
  *
  * The messages are about the server that prints them, so "its state file" is that server's.
  */
@@ -12,27 +9,18 @@
 import * as fs from 'node:fs';
 import { basename, join } from 'node:path';
 import { describeError, Failure, FailureWithAdvice } from '../../io/cli/failure.ts';
-import { DEFAULT_ORIGIN, formatAddress, isLoopback, originOf } from '../../io/cluster.ts';
-import {
-  describeMissingFlag,
-  isReplaced,
-  isStub,
-  statePathsOf,
-} from '../../io/disk/extension-files.ts';
+import { originOf } from '../../io/cluster.ts';
+import { describeMissingFlag, isReplaced } from '../../io/disk/extension-files.ts';
 import { readJsonState } from '../../io/disk/json-state-file.ts';
 import { FilesTakenError } from '../../io/disk/own-files.ts';
-import { readRegularFile, type StateFile } from '../../io/disk/state-directory.ts';
+import type { StateFile } from '../../io/disk/state-directory.ts';
 import type { ServerWarning } from '../../io/host/warnings.ts';
 import { WrongStorageError } from '../../layers/lost-disk/storage-ids.ts';
 import { MissingStateError } from '../../state.ts';
 import { printable } from '../../trace/printable.ts';
 import { FatalStateError, OtherClusterError } from '../../validation/cluster-check.ts';
-import {
-  NEWER_VERSION_MESSAGE,
-  NewerVersionError,
-  UpgradeNeededError,
-} from '../../validation/format-version.ts';
-import { isRecord, UID } from '../../validation/shapes.ts';
+import { NewerVersionError, UpgradeNeededError } from '../../validation/format-version.ts';
+import { UID } from '../../validation/shapes.ts';
 import {
   type AdviceOptions,
   adviceForLostState,
@@ -41,11 +29,6 @@ import {
 } from './recovery-advice.ts';
 import { adviceWhileWaiting } from './wait-advice.ts';
 
-const MAX_QUOTED_NAME_LENGTH = 20;
-
-const ADVICE_FOR_NEW_CLUSTER =
-  'Only if you want an empty cluster, stop all servers, and give each a new --state-dir.';
-
 /** Explains why the server cannot start from its state file, and what to do. */
 export function explainUnusableState(
   error: unknown,
@@ -53,43 +36,37 @@ export function explainUnusableState(
   options: AdviceOptions,
 ): Failure {
   if (error instanceof Failure) return error;
-  const path = existingPath(file, options);
+  const path = pathOfState(error, file, options);
   const failure = (why: string, ...advice: string[]) =>
     new FailureWithAdvice(`its state file ${path} cannot be used: ${why}`, advice);
   const why = describeError(error);
   if (error instanceof NewerVersionError) return failure(why);
 
-  const state = readIntactState(file, options);
-  if (typeof state?.['uid'] === 'string' && state['uid'] !== options.uid)
-    return failure(describeWrongOwner(state['uid']));
-  const missingFlag = state === null ? null : describeMissingFlag(state, options);
-  const runAsBefore = (settings: string) =>
-    `To keep the data, start the server with the ${settings} that it had before.`;
-  // A member's state is often intact although it fits neither the flags nor the cluster file.
-  const isMember = options.hasMembers || state?.['membership'] !== undefined;
-  const lastResort = isMember ? [] : [ADVICE_FOR_NEW_CLUSTER];
-  if (missingFlag !== null) return failure(missingFlag, runAsBefore('flags'), ...lastResort);
+  const state = readState(file, options);
+  if (typeof state['uid'] === 'string' && state['uid'] !== options.uid) {
+    return failure(`${why}: choose another --state-dir`);
+  }
+  const missingFlag = describeMissingFlag(state, options);
+  if (missingFlag !== null) return failure(missingFlag);
   if (error instanceof OtherClusterError) {
     const origin = originOf(options.cluster);
-    const fix = `To keep the data, list exactly the servers ${error.members} in ${origin} again.`;
-    return failure(why, fix, ...lastResort);
-  }
-  if (error instanceof FatalStateError)
-    return failure(why, runAsBefore('flags and layers'), ...lastResort);
-  if (file.isIntact) {
-    const writer = `either an edit of the code has saved it, or ${NEWER_VERSION_MESSAGE}`;
-    return failure(`${why}; its checksum is valid, so ${writer}`);
-  }
-  if (isIrregularFile(options)) {
     return failure(
-      `${why}; move the real state file to that path, or pass its directory with --state-dir`,
+      why,
+      `To keep the data, list exactly the servers ${error.members} in ${origin} again.`,
     );
   }
-  const keepDataAdvice =
-    error instanceof MissingStateError
-      ? 'To keep the data, move the file back, but never an older copy of it.'
-      : 'To keep the data, undo any edit that you have made to the file.';
-  return failure(why, keepDataAdvice, adviceForLostState(options), ...adviceToStartOver(options));
+  if (error instanceof FatalStateError || file.isIntact) {
+    return failure(
+      why,
+      'To keep the data, start the server with the flags, layers and release that wrote the file.',
+    );
+  }
+  return failure(
+    why,
+    'To keep the data, put the file back as the server left it, but never an older copy of it.',
+    adviceForLostState(options),
+    ...adviceToStartOver(options),
+  );
 }
 
 /** Explains why the server cannot start from its file of storage ids, and what to do. */
@@ -141,11 +118,10 @@ export function adviceForWarning(warning: ServerWarning, options: AdviceOptions)
     case 'lookup failed':
       return []; // a trace event says why, and when the lookup is retried
     case 'loopback':
-      if (adviceForDefaultCluster(options).length > 0) return [`${warning.why}.`];
       return [
         `${warning.why}.`,
-        "If /etc/hosts gives this machine's name that address, write its network address there.",
-        `Or restart ${options.uid} with --listen ${warning.wildcard}, to listen on all networks.`,
+        `Write this machine's network address in ${originOf(options.cluster)}, or restart ` +
+          `${options.uid} with --listen ${warning.wildcard}, to listen on all networks.`,
         'Either way, give all servers and clients the same key with --key-file.',
       ];
     case 'storage ids differ':
@@ -163,9 +139,7 @@ export function adviceForWarning(warning: ServerWarning, options: AdviceOptions)
       const { peer, type, why } = warning;
       return [
         `${options.uid} rejects a message ${type === null ? '' : `"${type}" `}from ${peer}: ${printable(why)}`,
-        type === null
-          ? `${peer} runs code that ${options.uid} lacks, such as a layer or a later release.`
-          : `Correct the layer that sends it at ${peer}, or its schema. Give all servers the same code.`,
+        'Give all servers the same release, and the same layers with the same schemas.',
       ];
     }
     case 'keeps rejecting':
@@ -194,18 +168,6 @@ export function adviceForWarning(warning: ServerWarning, options: AdviceOptions)
   }
 }
 
-/** Returns a warning if the flags are those for a network, but the addresses are the defaults. */
-export function adviceForDefaultCluster({ uid, cluster, protection }: AdviceOptions): string[] {
-  const address = cluster.get(uid);
-  if (address?.origin !== DEFAULT_ORIGIN || !isLoopback(address)) return [];
-  if (protection.key === null && !protection.trustsNetwork) return [];
-  const where = formatAddress(address);
-  return [
-    `${DEFAULT_ORIGIN} lists ${uid} at ${where}, which other machines cannot reach.`,
-    `If the other servers are on other machines, restart ${uid} with --cluster.`,
-  ];
-}
-
 /** Returns the advice for a message from a server with other flags or another server list. */
 function adviceForOtherCluster(source: string, { uid, cluster }: AdviceOptions): string[] {
   const sender = UID.test(source) ? `Server ${source}` : `The server at ${source}`;
@@ -229,63 +191,33 @@ function adviceWhileRejoining(options: AdviceOptions): string[] {
   ];
 }
 
-/** Returns the path to name in an error: the JSON file, unless a migration has replaced it. */
-function existingPath({ path }: StateFile, { stateDirectory, uid }: AdviceOptions): string {
+/** Returns the path to name in an error: `file`, or the JSON file that it has yet to replace. */
+function pathOfState(error: unknown, file: StateFile, options: AdviceOptions): string {
+  const { stateDirectory, uid } = options;
+  const path = join(stateDirectory, basename(file.path));
   const jsonPath = join(stateDirectory, `${uid}.json`);
-  return !fs.existsSync(path) && hasJsonState(jsonPath)
-    ? jsonPath
-    : join(stateDirectory, basename(path));
+  const isMigrating = !fs.existsSync(path) && fs.existsSync(jsonPath);
+  return isMigrating && !(error instanceof MissingStateError) ? jsonPath : path;
 }
 
-/** Returns the state on disk, or null if it cannot be read or its checksum is not verified. */
-function readIntactState(
-  file: StateFile,
-  { stateDirectory, uid }: AdviceOptions,
-): Record<string, unknown> | null {
-  let state: unknown;
+/** Returns the fields of the state on disk. There are none if it is missing or damaged. */
+function readState(file: StateFile, options: AdviceOptions): Record<string, unknown> {
+  const { stateDirectory, uid } = options;
   try {
-    if (file.peek !== undefined) state = file.peek();
-    else if (!isReplaced(stateDirectory, uid)) state = readJsonState(stateDirectory, uid);
+    if (file.peek !== undefined) return { ...(file.peek() as object | null) };
+    return isReplaced(stateDirectory, uid) ? {} : { ...readJsonState(stateDirectory, uid) };
   } catch {
-    return null; // a damaged file must not prevent the advice about it
+    return {};
   }
-  return isRecord(state) && (file.isIntact || !('checksum' in state)) ? state : null;
-}
-
-function describeWrongOwner(uid: string): string {
-  const owner = JSON.stringify(uid.slice(0, MAX_QUOTED_NAME_LENGTH));
-  return (
-    `it belongs to server ${owner}: choose another --state-dir or, if that server has no state ` +
-    'file, rename the file after it and start that server'
-  );
-}
-
-/** Tests whether a JSON state file exists and is not a stub. */
-function hasJsonState(path: string): boolean {
-  try {
-    const bytes = readRegularFile(path, fs);
-    return bytes !== null && !isStub(JSON.parse(String(bytes)));
-  } catch {
-    return true; // it exists, but is damaged
-  }
-}
-
-/** Whether the state's path holds something other than a regular file, such as a symbolic link. */
-function isIrregularFile({ stateDirectory, uid }: AdviceOptions): boolean {
-  const paths = statePathsOf(stateDirectory, uid);
-  return paths.some((path) => fs.lstatSync(path, { throwIfNoEntry: false })?.isFile() === false);
 }
 
 /** Lists the remedies if a peer remembers what the server's state lacks, the mildest first. */
 function adviceForRefusal(error: WrongStorageError, options: AdviceOptions): string[] {
-  const { problem, witness, mayHaveVoted } = error;
+  const { problem, mayHaveVoted } = error;
   const { uid } = options;
   const findState =
     `To keep the data, start ${uid} with its latest state: from the same working directory as ` +
     `before, or with a --state-dir that has all its files (${uid}.*).`;
-  const missedReset =
-    `If you have reset the cluster but missed ${witness}, or if no write was ever confirmed, ` +
-    'start over with all servers.';
   const section = ['old copy', 'left behind'].includes(problem)
     ? SECTION.oldCopy
     : SECTION.splitBrain;
@@ -297,7 +229,6 @@ function adviceForRefusal(error: WrongStorageError, options: AdviceOptions): str
     ...(mayHaveVoted ? [splitBrain] : []),
     findState,
     adviceForLostState(options),
-    ...(problem === 'empty' ? [missedReset] : []),
     ...adviceToStartOver(options),
   ];
 }

@@ -77,7 +77,7 @@ test('after a reset that has missed a server, the advice starts over with all', 
   await Promise.all(['A', 'B'].map((uid) => cluster.server(uid).kill()));
   for (const uid of ['A', 'B']) removeState(cluster, uid, 'json', 'ids');
   const refusal = await startAndExpectRefusal(cluster, 'A');
-  assert.match(refusal, /If you have reset the cluster but missed C.*\nTo start over/);
+  assert.match(refusal, /\nTo start over/);
   await startOver(t, cluster);
 });
 

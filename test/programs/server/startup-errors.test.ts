@@ -117,7 +117,7 @@ suite('The error of a server that cannot start from its saved state', () => {
       'its own state file',
       (directory) => save(directory, { uid: 'B' }),
       [],
-      /belongs to server "B": choose another --state-dir or, if .* no state file, rename the file/,
+      /belongs to server "B": choose another --state-dir$/,
     ],
     [
       'its own state file (old format)',
@@ -145,23 +145,23 @@ suite('The error of a server that cannot start from its saved state', () => {
         symlinkSync(join(directory, 'there.json'), join(directory, 'A.json'));
       },
       [],
-      /it is a symbolic link; move the real state file to that path/,
+      /it is a symbolic link$/,
     ],
     [
       'the file in place of a pipe',
       (directory) => execFileSync('mkfifo', [join(directory, 'A.json')]),
       [],
-      /it is not a regular file; move the real state file to that path/,
+      /it is not a regular file$/,
     ],
   ];
-  test('names no owner if the file has no name in uid, and advises undoing the edit', (t) => {
+  test('names no owner if the file has no name in uid, and advises putting the file back', (t) => {
     for (const flags of [[], ['--journal'], ['--store'], ['--members'], ['--leaderless']]) {
       for (const stored of [{}, { ...state, instanceNumber: 1, uid: null }]) {
         const directory = temporaryDirectory(t);
         write(directory, stored);
         const failure = failureOf(directory, flags);
         assert.match(failure?.message ?? '', /cannot be used: .*\buid\b/);
-        assert.match(adviceOf(failure).join(), /^To keep the data, undo any edit/);
+        assert.match(adviceOf(failure).join(), /^To keep the data, put the file back/);
       }
     }
   });
@@ -171,7 +171,7 @@ suite('The error of a server that cannot start from its saved state', () => {
     save(directory, { kept: { starts: 1 } });
     const failure = failureOf(directory, []);
     assert.match(failure?.message ?? '', /with the flags and layers that it had before$/);
-    assert.match(adviceOf(failure).join(), /^To keep the data, .* flags and layers/);
+    assert.match(adviceOf(failure).join(), /^To keep the data, .* flags, layers/);
   });
 
   test('names no owner if a journal has no uid', (t) => {
@@ -196,9 +196,7 @@ suite('The error of a server that cannot start from its saved state', () => {
         assert.match(why, expected);
         assert.doesNotMatch(why, HARMFUL);
         if (correctFlags === undefined) return;
-        const advice = adviceOf(failureOf(directory, flags)).join('\n');
-        assert.match(advice, /^To keep the data/);
-        assert.doesNotMatch(advice, /^ /m, 'no command begins a new cluster');
+        assert.doesNotMatch(adviceOf(failureOf(directory, flags)).join(), HARMFUL);
         assert.equal(start(directory, correctFlags), '', 'the advised flags start the server');
       },
     );
@@ -233,23 +231,17 @@ suite('The error of a server that cannot start from its saved state', () => {
     for (const [index, [expected, flags, uids]] of cases.entries()) {
       const directory = temporaryDirectory(t);
       const advice = adviceOf(failureOf(directory, flags, uids, /* isLost */ true)).join('\n');
-      assert.match(advice, /^To keep the data, move the file back.*\nTo start over/s);
+      assert.match(advice, /^To keep the data, put the file back.*\nTo start over/s);
       assert.match(advice, expected);
       assert.equal(advice.includes('--rejoin'), index === 0);
     }
-  });
-
-  test('advises no new directory to a member whose state is intact', (t) => {
-    const directory = temporaryDirectory(t);
-    save(directory, { membership });
-    assert.doesNotMatch(adviceOf(failureOf(directory, [])).join(), /--state-dir/);
   });
 
   test('advises setting a corrupt journal aside and rejoining', (t) => {
     const directory = temporaryDirectory(t);
     writeFileSync(join(directory, 'A.journal'), 'damaged\n'.repeat(3));
     const advice = adviceOf(failureOf(directory, ['--journal'])).join('\n');
-    assert.match(advice, /^To keep the data, undo.*\n.*set aside any files A\.\*, .* --rejoin/);
+    assert.match(advice, /^To keep the data, put.*\n.*set aside any files A\.\*, .* --rejoin/);
   });
 
   test('does not advise deleting a state file that a newer version wrote', (t) => {
@@ -260,8 +252,9 @@ suite('The error of a server that cannot start from its saved state', () => {
       const directory = temporaryDirectory(t);
       save(directory, saved);
       const failure = failureOf(directory, []);
-      assert.match(failure?.message ?? '', /newer version/);
-      assert.deepEqual(adviceOf(failure), []);
+      const text = [failure?.message, ...adviceOf(failure)].join();
+      assert.match(text, /newer version|release that wrote the file/);
+      assert.doesNotMatch(text, HARMFUL);
     }
   });
 
