@@ -22,7 +22,7 @@ import { formatList } from '../trace/printable.ts';
 import { FatalStateError, OtherClusterError } from '../validation/cluster-check.ts';
 import { NewerVersionError } from '../validation/format-version.ts';
 import { isRecord } from '../validation/shapes.ts';
-import { NodeError, type NodeErrorCode, type NodeStatus } from './layers/api.ts';
+import { NodeError, type NodeErrorCode } from './layers/api.ts';
 import { ADVICE_FOR_TWO_STATES } from './layers/digest-comparison.ts';
 import { needsDynamicMembers } from './layers/fixed-members.ts';
 import { WITH_MEMBERS } from './layers/user-machine.ts';
@@ -108,18 +108,14 @@ export function explainState(error: unknown, file: StateFile, options: AdviceOpt
   if (error instanceof OtherClusterError) {
     return explain('OTHER_MACHINE', `List exactly ${error.members} in the option cluster`);
   }
-  const keepFiles = 'Open it only with the program and options that wrote it';
-  if (error instanceof FatalStateError) return explain('OTHER_MACHINE', keepFiles);
-  if (file.isIntact) {
-    const writer = 'Its checksum is valid, so another node, kind of server or version wrote it';
-    return explain('OTHER_MACHINE', writer, keepFiles);
+  if (error instanceof FatalStateError || file.isIntact) {
+    return explain('OTHER_MACHINE', 'Open it only with the program and options that wrote it');
   }
-  if (error instanceof MissingStateError) {
-    const keepData = 'To keep the data, move the file back, but never an older copy of it';
-    return explain('STATE_LOST', keepData, adviceForLostState(options));
-  }
-  const keepData = 'To keep the data, undo any change that you have made to the file';
-  return explain('STORAGE', keepData, adviceForLostState(options));
+  return explain(
+    error instanceof MissingStateError ? 'STATE_LOST' : 'STORAGE',
+    'To keep the data, put the file back as the node left it, but never an older copy of it',
+    adviceForLostState(options),
+  );
 }
 
 /** Explains why a node cannot start with its file of storage ids, at `path`. */
@@ -136,15 +132,12 @@ export function explainStorageIds(error: unknown, path: string, options: AdviceO
 
 function explainWrongStorage(error: WrongStorageError, options: AdviceOptions): NodeError {
   const { uid, stateDirectory } = options;
-  const reset =
-    'To give up the data, or if no command was ever answered, stop all nodes, and set aside the ' +
-    'files of all of them';
   const message = [
     `node ${uid} cannot vote with the files in ${stateDirectory}: ${error.message}`,
     ...(error.mayHaveVoted ? [SPLIT_BRAIN_WARNING] : []),
     `To keep the data, start ${uid} with the stateDirectory that has its latest files (${uid}.*)`,
     adviceForLostState(options),
-    reset,
+    'To start over without any data, stop all nodes, and set aside the files of all of them',
   ];
   return new NodeError('STATE_LOST', message.join('. '), { cause: error });
 }
@@ -183,28 +176,12 @@ export function adviceForLostState({ uid, cluster, hasMembers }: AdviceOptions):
   );
 }
 
-/** Says why a call has timed out, during which node `uid` has answered `answered` other calls. */
-export function explainTimeout(
-  uid: Uid,
-  uids: readonly Uid[],
-  { hasQuorum, isMaster }: Pick<NodeStatus, 'hasQuorum' | 'isMaster'>,
-  answered: number,
-): string {
-  const remedy = 'make fewer calls at once, or raise timeoutMs';
-  if (!hasQuorum && answered === 0) {
-    return `no quorum of the nodes ${uids.join(', ')} has answered in time`;
-  }
-  // `hasQuorum` stays true on a follower that hears the master, but cannot send to it.
-  const unheard = isMaster ? '' : `. Also check that the network lets ${uid} send to the master`;
-  if (hasQuorum && answered > 0) {
-    const cause = `the nodes are overloaded; ${remedy}${unheard}`;
-    return `the time is up, although node ${uid} is in touch with a quorum: ${cause}`;
-  }
-  // A node notices failures late, and overload can cost a master its lease.
-  return (
-    `the time is up. Either nodes have just failed, or ${uid} is catching up, or the nodes are ` +
-    `overloaded: then ${remedy}${unheard}`
-  );
+/** Says why a call at a node of the cluster `uids` has timed out. */
+export function explainTimeout(uids: readonly Uid[], hasQuorum: boolean): string {
+  return hasQuorum
+    ? 'the time is up, although the node has lately heard from a quorum: make fewer calls at ' +
+        'once, or raise timeoutMs'
+    : `no quorum of the nodes ${uids.join(', ')} has answered in time`;
 }
 
 /** Explains why a handover or a change of members, the `subject`, was not confirmed. */
@@ -212,7 +189,7 @@ export function explainUnconfirmed(
   subject: string,
   result: Exclude<Outcome, { outcome: 'answered' }>,
 ): NodeError {
-  const why = result.lastWord.replace('--join', 'the option join'); // the store's servers have flags
+  const why = result.lastWord;
   // A refusal binds only its node, for now, so an earlier copy of the request may still succeed.
   if (result.outcome === 'refused' && !result.wasResent) {
     return new NodeError('REFUSED', `${subject} was refused: ${why}`);
@@ -234,7 +211,7 @@ export function explainOtherCluster(
   if (names !== ownNames) {
     return explain(
       `cluster: ${source} has the founders ${names}, and ${uid} has ${ownNames}. Give all nodes ` +
-        'the same option cluster. To add a node, use the options dynamicMembers and join',
+        'the same option cluster',
     );
   }
   if (ours.includes(WITH_MEMBERS) !== theirs.includes(WITH_MEMBERS)) {

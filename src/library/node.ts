@@ -70,8 +70,6 @@ const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 /** How long `close` waits for open calls. */
 const CLOSE_TIMEOUT_MS = 2_000;
 /** How V8 words a change to a frozen object. Only the hint depends on it, and no answer. */
-const FROZEN_ERROR = /^Cannot (?:assign to read only|delete|redefine) property| is not extensible$/;
-const FROZEN_HINT = 'Note that its arguments are frozen: it must return a changed copy';
 const USED_ID = 'the option requestId belongs to another command: omit it for a new command';
 const FOREIGN_ID =
   'the option requestId names an instance that this cluster has not reached: it must come from ' +
@@ -159,7 +157,6 @@ class EmbeddedNode {
   #replica!: EmbeddedReplica; // from `start` on
   #clusterCheck!: ClusterCheck; // from `start` on
   #messenger: Messenger | null = null;
-  #answeredCalls = 0;
   #hasStopped = false;
   #failure: NodeError | null = null;
   #closing: Promise<void> | null = null;
@@ -224,7 +221,6 @@ class EmbeddedNode {
     checkCallOptions(options, ['timeoutMs', 'signal', 'requestId']);
     const value = encodeCommand(command, this.#machine.version);
     this.#warnings.checkCommand(command);
-    const answeredBefore = this.#answeredCalls;
     const { result, applied, isSent } = await (options.requestId === undefined
       ? this.#call(value, options)
       : this.#retry(value, options.requestId, options));
@@ -233,7 +229,7 @@ class EmbeddedNode {
       throw new NodeError('REQUEST_EXPIRED', message);
     }
     if (result.outcome !== 'answered') {
-      const { why, cause } = this.#explain(options, answeredBefore);
+      const { why, cause } = this.#explain(options);
       // Whatever became of a retry, the first attempt may still take effect.
       const requestId = options.requestId ?? (isSent ? result.requestId : null);
       if (requestId === null) {
@@ -249,19 +245,17 @@ class EmbeddedNode {
     if ('result' in applied) return applied.result;
     const { error } = applied;
     const message = `machine.apply failed, so the state is unchanged: ${messageOf(error)}`;
-    const hint = FROZEN_ERROR.test(messageOf(error)) ? `. ${FROZEN_HINT}` : '';
-    throw new NodeError('APPLY_FAILED', message + hint, { cause: error });
+    throw new NodeError('APPLY_FAILED', message, { cause: error });
   }
 
   async read(options: CallOptions = {}): Promise<unknown> {
     checkCallOptions(options, ['timeoutMs', 'signal']);
-    const answeredBefore = this.#answeredCalls;
     const { result } = await this.#call(READ, options);
     if (result.outcome === 'answered') return this.readStale().state;
     const { why, cause } =
       result.outcome === 'refused'
         ? { why: result.lastWord, cause: undefined }
-        : this.#explain(options, answeredBefore);
+        : this.#explain(options);
     throw new NodeError('UNAVAILABLE', `the read has failed: ${why}`, { cause });
   }
 
@@ -375,7 +369,6 @@ class EmbeddedNode {
     const { isSent } = result;
     const reply = result.outcome === 'answered' ? result.reply : null;
     if (reply?.type !== 'answered') return { result, applied: null, isSent };
-    this.#answeredCalls += 1;
     if (reply.commandHash !== undefined && reply.commandHash !== this.#replica.hashOf(value)) {
       throw new NodeError('INVALID_OPTIONS', USED_ID);
     }
@@ -386,7 +379,7 @@ class EmbeddedNode {
   /** A code that invites a retry would keep a caller's loop going forever. */
   #throwIfStopped(): void {
     if (this.#closing === null && this.#failure === null) return;
-    const { why, cause } = this.#explain({}, this.#answeredCalls);
+    const { why, cause } = this.#explain({});
     throw new NodeError('STOPPED', `the node takes no more calls: ${why}`, { cause });
   }
 
@@ -411,8 +404,8 @@ class EmbeddedNode {
     return call;
   }
 
-  /** Returns why a call got no answer. `answeredBefore` is `#answeredCalls` when it began. */
-  #explain({ signal }: CallOptions, answeredBefore: number): { why: string; cause: unknown } {
+  /** Returns why a call got no answer. */
+  #explain({ signal }: CallOptions): { why: string; cause: unknown } {
     const { uid, latestWarning } = this.#host;
     const { uids } = this.#replica;
     if (signal?.aborted) return { why: 'the call was aborted', cause: signal.reason };
@@ -422,7 +415,7 @@ class EmbeddedNode {
     const why =
       waitsFor.length > 0
         ? describeMissingVote(uid, waitsFor)
-        : explainTimeout(uid, uids, this.status(), this.#answeredCalls - answeredBefore);
+        : explainTimeout(uids, this.status().hasQuorum);
     return { why, cause: latestWarning ?? undefined };
   }
 

@@ -19,7 +19,7 @@ test('a fixed cluster turns on dynamicMembers, keeps its data, and replaces its 
 
   const a = await start('A', COUNTER, DYNAMIC);
   await assertFails(start('B', { ...COUNTER, version: 2 }, joining), 'OTHER_MACHINE');
-  await assertFails(a.addMember('B', PATIENT), 'REFUSED', /start it with the option join/);
+  await assertFails(a.addMember('B', PATIENT), 'REFUSED', /B has not joined/);
   const b = await start('B', COUNTER, joining);
   assert.deepEqual(await b.listMembers(PATIENT), [
     { uid: 'A', address: cluster['A'], isVoter: true },

@@ -226,10 +226,15 @@ suite('NodeHost.start rejects, and leaves nothing open,', () => {
   const lose = write('A.mark', ''); // an earlier release has saved a state here
   const cases: readonly (readonly [string, (path: string) => void, NodeErrorCode, RegExp])[] = [
     ['its directory is a file', replaceByFile, 'STORAGE', /another stateDirectory$/],
-    ['its journal is corrupt', corrupt, 'STORAGE', /A\.journal cannot be used.*undo any change/],
+    ['its journal is corrupt', corrupt, 'STORAGE', /A\.journal cannot be used.*put the file back/],
     ['its journal has a gap', makeGap, 'STORAGE', /A\.journal cannot be used: .*line 2/],
-    ['its journal is cut', cut, 'STORAGE', /cannot be used: it has lost its end.*undo any change/],
-    ['its journal is gone', lose, 'STATE_LOST', /missing.*move the file back/],
+    [
+      'its journal is cut',
+      cut,
+      'STORAGE',
+      /cannot be used: it has lost its end.*put the file back/,
+    ],
+    ['its journal is gone', lose, 'STATE_LOST', /missing.*put the file back/],
     ['its state is newer', write('A.json', '{"version":9}'), 'STORAGE', /that version instead$/],
     ['its storage ids are corrupt', corruptIds, 'STORAGE', /A\.ids cannot be used/],
     ["its state is another node's", withFields({ uid: 'B' }), 'OTHER_MACHINE', /server "B"/],
