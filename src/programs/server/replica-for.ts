@@ -6,6 +6,7 @@
  * replica classes instead.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import { leaderlessReplicaFor } from '../../epaxos/replicas.ts';
 import { UsageError } from '../../io/cli/failure.ts';
 import type { ReplicaClass } from '../../io/host/host.ts';
@@ -24,27 +25,22 @@ type Flags = Parameters<typeof selectReplicaClass>[0] &
  */
 const COMMON_LAYERS = ['ClientAnswers', 'UpdateQueue', 'BackoffResolution', 'CatchUp'];
 
+/**
+ * A class in a replica's prototype chain. Each call of a mixin makes a new class, so two layers
+ * count as the same if their names and the names of their methods are equal.
+ */
 interface Layer {
   readonly name: string;
-  /**
-   * The source text. Each call of a mixin makes a new class, and an edited copy of a standard layer
-   * keeps its name and its fields. So only the text tells the two apart.
-   */
-  readonly source: string;
-  readonly hasMethods: boolean;
+  readonly methods: readonly string[];
 }
 
-/** Lists the classes in a replica's prototype chain, outermost first. */
+/** Lists the layers of a replica, outermost first. */
 function listLayers(Replica: ReplicaClass): readonly Layer[] {
   const layers: Layer[] = [];
   let prototype = Replica.prototype;
   for (; prototype !== Object.prototype; prototype = Object.getPrototypeOf(prototype)) {
-    const hasMethods = Object.getOwnPropertyNames(prototype).length > 1; // more than a constructor
-    layers.push({
-      name: prototype.constructor.name,
-      source: String(prototype.constructor),
-      hasMethods,
-    });
+    const methods = Object.getOwnPropertyNames(prototype).filter((name) => name !== 'constructor');
+    layers.push({ name: prototype.constructor.name, methods });
   }
   return layers;
 }
@@ -73,13 +69,11 @@ export function replicaFor(options: Flags, UserReplica: ReplicaClass): ReplicaCl
   const PredefinedReplica =
     leaderlessReplicaFor(options) ?? selectReplicaClass(options) ?? UserReplica;
   const predefinedLayers = listLayers(PredefinedReplica);
-  const standardSources = new Set(
-    [...predefinedLayers, ...listDefaultLayers(options)].map(({ source }) => source),
-  );
-  const customLayers = layers.filter(
-    ({ source, hasMethods }) => hasMethods && !standardSources.has(source),
-  );
-  const lostNames = customLayers.map(({ name }) => name);
+  const standardLayers = [...predefinedLayers, ...listDefaultLayers(options)];
+  const isStandard = (layer: Layer) => standardLayers.some((one) => isDeepStrictEqual(one, layer));
+  const lostNames = layers
+    .filter((layer) => layer.methods.length > 0 && !isStandard(layer))
+    .map(({ name }) => name);
   const restoredNames = COMMON_LAYERS.filter(
     (name) => !has(layers, name) && has(predefinedLayers, name),
   );
