@@ -11,20 +11,19 @@ import { UsageError } from './failure.ts';
 import { isScriptOfThisPackage, npmScript } from './invocation.ts';
 import { findOption } from './typos.ts';
 
-/** Flags that npm reads as abbreviations of its own options, and the settings that result. */
+/** Flags that npm reads as shorthands of its own, and the settings that result. */
 const ABBREVIATIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   '--add': { all: 'true', loglevel: 'info' },
   '--any': { all: 'true', yes: 'true' },
-  '--no-color': { color: '' },
   '--quiet': { loglevel: 'warn' },
-  '--read': { read_only: 'true' },
   '--verbose': { loglevel: 'verbose' },
 };
 /**
- * Flags with a value that npm reads as abbreviations, keyed by the setting that results. For
- * example, npm expands `--to` to `--token-description`.
+ * Flags that npm reads as the start of a setting's name, keyed by that setting. For example, npm
+ * expands `--to` to `--token-description`.
  */
 const FLAG_BY_EXPANDED_SETTING: Readonly<Record<string, string>> = {
+  read_only: '--read',
   replace_registry_host: '--replace',
   token_description: '--to',
 };
