@@ -22,19 +22,19 @@ const sync = (fields: string) =>
 const REACHED = "{ type: 'reached', requestId: '00000000000000aa-1-1', instanceNumber: 1 }";
 
 for (const [what, code, problem] of [
-  ['an invalid field', sync('digest: 5'), /"sync_request" of the layer Sloppy.*invalid digest/],
+  ['an invalid field', sync('digest: 5'), /"sync_request".*invalid digest/],
   ['a missing field', sync('instanceNumber: undefined'), /instanceNumber is missing/],
   ['a field that JSON changes', sync('instanceNumber: NaN'), /instanceNumber.*got null/],
   ['more than a datagram', sync("text: 'x'.repeat(70_000)"), /too long/],
-  ['a type without a schema', "this.sendToPeers({ type: 'hi' })", /Sloppy: unknown type "hi"/],
+  ['a type without a schema', "this.sendToPeers({ type: 'hi' })", /unknown type "hi"/],
   ['a reply to a peer', `this.sendToPeers(${REACHED})`, /not in MESSAGE_SCHEMAS\.peer/],
   [
     'an invalid reply',
     `this.environment.messenger.reply('c1', { ...${REACHED}, requestId: 1 })`,
-    /"reached" of the layer Sloppy.*invalid requestId/,
+    /"reached".*invalid requestId/,
   ],
 ] as const) {
-  test(`a story names the layer and the field if a server sends ${what}`, () => {
+  test(`a story names the message and the field if a server sends ${what}`, () => {
     const failure = play(code).find((event) => event.event === 'fail');
     assert.match(failure?.why ?? '', problem);
   });
@@ -54,5 +54,5 @@ test('a simulated server gets a message without the fields that its schema lacks
 test('a seed fails if a layer sends an invalid message', () => {
   const broken = layerThatRuns(sync('digest: 5'));
   const { violation } = run(generateScheduleFor({}, 1, 3, 5), { leases: false, broken });
-  assert.match(violation?.why ?? '', /of the layer Sloppy.*invalid digest/);
+  assert.match(violation?.why ?? '', /reject the message.*invalid digest/);
 });

@@ -9,7 +9,6 @@ import { printProseOnStderr } from '../../io/cli/print-prose.ts';
 import { flushOutput, runProgram } from '../../io/cli/program.ts';
 import { simulator } from '../../simulator/world/importing-server.ts';
 import { DiskError, InjectedCrashError } from '../../simulator/world/injected-faults.ts';
-import { namesOfLayers } from '../../simulator/world/layer-names.ts';
 import { Machine } from '../../simulator/world/machine.ts';
 import { formatFrame } from '../../trace/checker/stack-frame.ts';
 import { shorten } from '../../trace/printable.ts';
@@ -48,7 +47,8 @@ const unprintedLines: string[] = [];
  * `watch-globals.ts`. Prints the warnings last, where they stay on the screen.
  */
 export async function runWithLayerWarnings(main: Parameters<typeof runProgram>[0]): Promise<void> {
-  Machine.onMissedStart = warnOfMissedStart;
+  Machine.onMissedStart = () =>
+    warn('missed start', 'the method start of a layer has not called super.start()');
   promiseHooks.onInit(onPromise);
   process.on('uncaughtException', onLateError);
   process.on('beforeExit', printWarnings);
@@ -100,19 +100,6 @@ export function warnIfCalledByLayer(
 
 function onPromise(): void {
   warnIfCalledByLayer('promise', 'runs an async function, or creates a Promise', onPromise);
-}
-
-/** Names the layers that may have kept the base class from loading the state. */
-function warnOfMissedStart(replica: object): void {
-  const owners = namesOfLayers(replica, mayMissStart).join(' or ');
-  if (owners !== '')
-    warn('missed start', `the method start of ${owners} has not called super.start()`);
-}
-
-/** Tests whether a layer has a `start` that does not begin with `super.start()`. */
-function mayMissStart(layer: object): boolean {
-  const start: unknown = Object.getOwnPropertyDescriptor(layer, 'start')?.value;
-  return start !== undefined && !/^[^{]*\{\s*super\.start\(\)/.test(String(start));
 }
 
 /** Exits on an uncaught error, unless it is a fault that the simulator injected outside a turn. */

@@ -144,8 +144,8 @@ export interface Answer {
 }
 
 export class Machine {
-  /** Called with a replica whose `start` has ended without reaching that of the base class. */
-  static onMissedStart: (replica: ReplicatedValue) => void = () => {};
+  /** Called if a replica's `start` has ended without reaching that of the base class. */
+  static onMissedStart = () => {};
 
   readonly uid: Uid;
   readonly clock: MachineClock;
@@ -238,7 +238,7 @@ export class Machine {
         replica.start();
       } finally {
         // Also after a throw: a missing `super.start()` may be the cause.
-        if (!this.#hasBegunLoad) Machine.onMissedStart(replica);
+        if (!this.#hasBegunLoad) Machine.onMissedStart();
       }
       this.#vouching?.start();
       // Broken on purpose: the server takes every peer's word for granted.

@@ -5,7 +5,6 @@
 import type { Message } from '../../messages.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
 import { decodeDatagram, encodeDatagram, MESSAGE_SCHEMAS } from '../../trace/all-datagrams.ts';
-import { namesOfLayers } from './layer-names.ts';
 
 /**
  * Returns a message as its receiver gets it: without the fields that its schema lacks. Throws if
@@ -17,22 +16,17 @@ export function checkMessage<Sent extends Message>(
   message: Sent,
 ): Sent {
   const decoded = decodeDatagram(encodeDatagram(0, message), sender.knownServers);
-  if ('rejected' in decoded) fail(sender, message, decoded.rejected);
+  if ('rejected' in decoded) fail(message, decoded.rejected);
   if (!Object.hasOwn(MESSAGE_SCHEMAS[kind], message.type)) {
-    fail(sender, message, `its schema is not in MESSAGE_SCHEMAS.${kind}`);
+    fail(message, `its schema is not in MESSAGE_SCHEMAS.${kind}`);
   }
   // Simulated servers share their links, which makes them faster.
   const isWhole = Object.keys(decoded.message).length === Object.keys(message).length;
   return isWhole ? message : (decoded.message as Sent);
 }
 
-function fail(sender: ReplicatedValue, { type }: Message, why: string): never {
-  const buildsIt = (layer: object) =>
-    layer !== sender &&
-    `${layer.constructor}`.replace(/\s/g, '').replaceAll("'", '"').includes(`type:"${type}"`);
-  const layers = namesOfLayers(sender, buildsIt).join(' or ');
-  const origin = layers === '' ? '' : ` of the layer ${layers}`;
-  const error = new Error(`a real receiver would reject the message "${type}"${origin}: ${why}`);
+function fail({ type }: Message, why: string): never {
+  const error = new Error(`a real receiver would reject the message "${type}": ${why}`);
   // The remaining frames lead to the line that sends the message.
   error.stack = (error.stack ?? '').replace(/\n.*src[\\/]simulator[\\/].*/g, '');
   throw error;

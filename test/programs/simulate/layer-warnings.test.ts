@@ -136,10 +136,10 @@ suite('A program that runs a reader’s layer', () => {
     assertWarns(failed, ['async function', 'async submit']);
   });
 
-  test('names the layer whose start returns early', async (t) => {
+  test('warns of a layer whose start returns early', async (t) => {
     writeLayer("start() { if (this.uid === 'B') return; super.start(); }");
     for (const program of [[...EXPLORE, '--master'], PROMPT]) {
-      assertWarns(await start(t, program).end(), ['start of Mine has not called super.start()']);
+      assertWarns(await start(t, program).end(), ['start of a layer has not called super.start()']);
     }
   });
 
