@@ -109,7 +109,10 @@ export function explainState(error: unknown, file: StateFile, options: AdviceOpt
     return explain('OTHER_MACHINE', `List exactly ${error.members} in the option cluster`);
   }
   if (error instanceof FatalStateError || file.isIntact) {
-    return explain('OTHER_MACHINE', 'Open it only with the program and options that wrote it');
+    return explain(
+      'OTHER_MACHINE',
+      'The file is not damaged. Open it only with the program and options that wrote it',
+    );
   }
   return explain(
     error instanceof MissingStateError ? 'STATE_LOST' : 'STORAGE',

@@ -249,7 +249,7 @@ suite('NodeHost.start rejects, and leaves nothing open,', () => {
       'its state is leaderless',
       withFields({ kept: { instances: {} } }),
       'OTHER_MACHINE',
-      /kind.*Open it only with/,
+      /not damaged.*Open it only with/,
     ],
   ];
   for (const [title, spoil, code, pattern] of cases) {

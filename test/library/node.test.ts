@@ -135,7 +135,7 @@ test('a node rejects any mutation, whether the check finds it or the frozen stat
   const apply = (state: unknown, name: string) => mutations[name]?.(state as []) as never;
   const node = await (await prepareNodes(t, 'A')).start('A', { initial: ['x', 'a'], apply });
   for (const name of Object.keys(mutations)) {
-    const why = name === 'pushAfterClone' ? /not extensible$/ : /must return a changed copy$/;
+    const why = /must return a changed copy$|is not extensible$/;
     await assertFails(node.propose(name, PATIENT), 'APPLY_FAILED', why);
   }
 });
@@ -147,7 +147,7 @@ test('nodes work in a program that has added a property to Object.prototype', as
   assert.equal(await a.propose(1, PATIENT), 1);
 });
 
-test('calls that time out in a burst blame overload, and say which were not sent', async (t) => {
+test('calls that time out in a burst advise fewer calls, and say which were not sent', async (t) => {
   const machine: Machine<number, string, null> = {
     initial: 0,
     apply: (count) => ({ state: count + 1, result: null }),

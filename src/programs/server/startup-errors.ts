@@ -58,7 +58,7 @@ export function explainUnusableState(
   if (error instanceof FatalStateError || file.isIntact) {
     return failure(
       why,
-      'To keep the data, start the server with the flags, layers and release that wrote the file.',
+      'The file is not damaged. Start the server with the flags, layers and release that wrote it.',
     );
   }
   return failure(
