@@ -2,103 +2,86 @@
 import { type ChildProcess, type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { createLineReader, MAX_OUTPUT_BYTES } from '../cli/line-input.ts';
+import chalk from 'chalk';
 import { nodeArguments } from './node-arguments.ts';
 import { reapAfterExit } from './reaper.ts';
 
 const PROJECT_ROOT = join(import.meta.dirname, '..', '..', '..');
 const EXIT_WITH_PARENT_MODULE = 'src/io/processes/exit-with-parent.ts';
+/** How long `stop` waits before it sends SIGKILL. A graceful shutdown takes at most two seconds. */
+const STOP_TIMEOUT_MS = 5_000;
 
-/** The listener for a server process's output and exit. */
-export interface ServerProcessListener {
-  /** Called for each line that the server prints, on stdout or stderr. */
-  said(line: string, isStderr: boolean): void;
-  /** Called with the exit code or signal if the process exits without `kill` or `stop`. */
-  ended(exitStatus: number | NodeJS.Signals | null): void;
-}
+/** An exit code, or the signal that has ended a process. */
+export type ExitStatus = number | NodeJS.Signals;
 
 export class ServerProcess {
-  readonly #args: readonly string[];
-  readonly #env: NodeJS.ProcessEnv;
-  readonly #listener: ServerProcessListener;
+  /** Called once all output of a process is read. `isRequested` is true after `kill` or `stop`. */
+  onExit: (status: ExitStatus, isRequested: boolean) => void = () => {};
+  readonly #spawn: (flags: readonly string[]) => ChildProcess;
   #child: ChildProcess | null = null;
-  /** Whether the exit was requested, and so is not reported to the listener. */
+  #closed: Promise<ExitStatus> = Promise.resolve(0);
   #isExitRequested = false;
+  #isPaused = false;
 
-  /** `args` are passed to `server.ts`. `env` is added to the environment. */
-  constructor(
-    args: readonly string[],
-    listener: ServerProcessListener,
-    env: NodeJS.ProcessEnv = {},
-  ) {
-    // Drop the cluster's authentication key: the parent sends unauthenticated datagrams.
-    const { PAXOS_KEY: _sharedKey, ...inheritedEnv } = process.env;
-    this.#args = args;
-    this.#env = { ...inheritedEnv, ...env };
-    this.#listener = listener;
+  /** `spawn` creates the process, with the extra flags of a `start`, and reads its output. */
+  constructor(spawn: (flags: readonly string[]) => ChildProcess) {
+    this.#spawn = spawn;
+  }
+
+  /** The latest process. Throws if there has been none. */
+  get child(): ChildProcess {
+    if (this.#child === null) throw new Error('the server was never started');
+    return this.#child;
   }
 
   get isRunning(): boolean {
-    return this.#child !== null && !hasExited(this.#child);
+    return this.#child?.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** Starts the server with these extra flags, and waits for its first output or its exit. */
+  get isPaused(): boolean {
+    return this.#isPaused;
+  }
+
+  /** Starts the server. Unless its output is discarded, waits for the first output or the exit. */
   async start(...flags: readonly string[]): Promise<void> {
-    const child = spawnProgram('server.ts', [...this.#args, ...flags], this.#env);
+    const child = this.#spawn(flags);
     this.#child = child;
     this.#isExitRequested = false;
-    const firstOutput = once(child.stdout, 'data');
-    for (const streamName of ['stdout', 'stderr'] as const) {
-      const lines = createLineReader({ input: child[streamName] }, MAX_OUTPUT_BYTES);
-      lines.on('line', (line) => this.#listener.said(line, streamName === 'stderr'));
-    }
-    const closed = once(child, 'close').then(() => {
-      if (child === this.#child && !this.#isExitRequested) {
-        this.#listener.ended(child.exitCode ?? child.signalCode);
-      }
+    this.#isPaused = false;
+    this.#closed = once(child, 'close').then(([code, signal]) => {
+      if (child === this.#child) this.onExit(code ?? signal, this.#isExitRequested);
+      return code ?? signal;
     });
-    await Promise.race([firstOutput, closed]);
+    if (child.stdout !== null) await Promise.race([once(child.stdout, 'data'), this.#closed]);
   }
 
-  /** Sends SIGKILL, which also ends a paused process, and waits for the exit. */
+  /** Sends SIGKILL at once, which also ends a paused process, and waits for the exit. */
   async kill(): Promise<void> {
-    this.killNow();
-    if (this.#child !== null) await waitForExit(this.#child);
+    await this.#end('SIGKILL');
   }
 
-  /** Sends SIGKILL without waiting. */
-  killNow(): void {
-    this.#isExitRequested = true;
-    this.#child?.kill('SIGKILL');
+  /** Sends SIGINT, as Ctrl-C does, and SIGKILL after `timeoutMs`. Waits for the exit. */
+  async stop(timeoutMs = STOP_TIMEOUT_MS): Promise<ExitStatus> {
+    this.resume(); // a paused process would not handle the signal
+    const timeout = setTimeout(() => this.kill(), timeoutMs);
+    return this.#end('SIGINT').finally(() => clearTimeout(timeout));
   }
 
-  /**
-   * Sends SIGINT, as Ctrl-C does, and returns the exit code or signal. Returns null if the process
-   * is still running after `timeoutMs`.
-   */
-  async stop(timeoutMs: number): Promise<number | NodeJS.Signals | null> {
-    const child = this.#child;
-    if (child === null) return 0;
-    if (!hasExited(child)) {
-      this.#isExitRequested = true;
-      child.kill('SIGINT');
-      const controller = new AbortController();
-      const timeout = setTimeout(() => controller.abort(), timeoutMs);
-      const { signal } = controller;
-      await once(child, 'exit', { signal }).catch(() => {});
-      clearTimeout(timeout);
-    }
-    return child.exitCode ?? child.signalCode;
-  }
-
-  /** Suspends the process until `resume`, as if its machine were asleep. */
+  /** Suspends the process, as if its machine were asleep. Throws on Windows. */
   pause(): void {
     this.#child?.kill('SIGSTOP');
+    this.#isPaused = true;
   }
 
-  /** Resumes a paused process. */
   resume(): void {
-    this.#child?.kill('SIGCONT');
+    if (this.#isPaused) this.#child?.kill('SIGCONT');
+    this.#isPaused = false;
+  }
+
+  #end(signal: NodeJS.Signals): Promise<ExitStatus> {
+    this.#isExitRequested ||= this.isRunning;
+    this.#child?.kill(signal);
+    return this.#closed;
   }
 }
 
@@ -106,18 +89,16 @@ export class ServerProcess {
 export function spawnProgram(
   file: string,
   args: readonly string[],
-  env: NodeJS.ProcessEnv,
+  isColoured = false,
 ): ChildProcessWithoutNullStreams {
+  const env = {
+    ...process.env,
+    PAXOS_KEY: undefined, // the parent sends unauthenticated datagrams
+    FORCE_COLOR: isColoured ? String(chalk.level) : undefined,
+    NO_COLOR: isColoured ? undefined : '1',
+  };
   const nodeArgs = nodeArguments(file, EXIT_WITH_PARENT_MODULE);
   const child = spawn(process.execPath, [...nodeArgs, ...args], { cwd: PROJECT_ROOT, env });
   reapAfterExit(child); // a paused or stuck child cannot stop itself
   return child;
-}
-
-function hasExited(child: ChildProcess): boolean {
-  return child.exitCode !== null || child.signalCode !== null;
-}
-
-async function waitForExit(child: ChildProcess): Promise<void> {
-  if (!hasExited(child)) await once(child, 'exit');
 }

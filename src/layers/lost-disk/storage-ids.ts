@@ -27,7 +27,6 @@
  */
 
 import type { Uid } from '../../composable-paxos.ts';
-import { REASON } from '../../reasons.ts';
 import { FatalStateError } from '../../validation/cluster-check.ts';
 import {
   type Counts,
@@ -72,7 +71,7 @@ export interface Conflict {
 
 const STORAGE_PROBLEMS = {
   /** The server is new, but its peer knows an earlier server of this name. */
-  empty: `it began with an empty directory, but WITNESS ${REASON.remembersState}`,
+  empty: 'it began with an empty directory, but WITNESS remembers an earlier state of it',
   'old copy': 'its state is an old copy: WITNESS has seen a later one',
   'left behind': 'its state is outdated: WITNESS knows that it has run from a later copy since',
   'other state': "this server's state was lost or replaced: WITNESS knows it by another storage id",

@@ -1,6 +1,5 @@
 /**
- * The files of a cluster whose servers all run on this machine. The demo, the cluster's prompt, the
- * chaos runs and the benchmarks each start their servers in such a directory:
+ * The files of a `LocalCluster`:
  *
  *     cluster.json        the servers' own addresses
  *     cluster-of-A.json   the addresses as server A sees them, if they lead through a relay
@@ -15,8 +14,8 @@ import { readStateOnDisk } from '../../io/disk/read-state.ts';
 import { LOOPBACK, type Ports } from '../../io/processes/free-port.ts';
 import type { ServerState } from '../../state.ts';
 import type { TraceEvent } from '../../trace/events.ts';
-import { TraceReader } from '../demo/trace-reader.ts';
 import { readRecord } from '../rescue/mixed-clusters.ts';
+import { TraceReader } from './trace-reader.ts';
 
 export class ClusterDirectory {
   readonly path: string;
@@ -39,21 +38,11 @@ export class ClusterDirectory {
     return join(this.path, `${uid}.ndjson`);
   }
 
-  /** Returns the flags that make a server keep its state and its trace here. */
-  flagsOf(uid: Uid): string[] {
-    return ['--state-dir', this.stateDirectory, '--trace', this.traceFileOf(uid)];
-  }
-
   /** Returns all events that a server has traced so far, across restarts. */
   eventsOf(uid: Uid): readonly TraceEvent[] {
     const trace = this.#traces.get(uid) ?? new TraceReader(this.traceFileOf(uid));
     this.#traces.set(uid, trace);
     return trace.read();
-  }
-
-  /** Returns how often a server has started, by its trace. */
-  countStarts(uid: Uid): number {
-    return this.eventsOf(uid).filter(({ event }) => event === 'start').length;
   }
 
   /** Returns a server's saved state, or null if there is none yet. */

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Uid } from '../../composable-paxos.ts';
 import { wrapAdvice } from '../../io/cli/advice.ts';
-import { Failure } from '../../io/cli/failure.ts';
+import { describeError, Failure } from '../../io/cli/failure.ts';
 import { formatHelpList, wrapHelp } from '../../io/cli/program.ts';
 import { AsyncClient } from '../../io/client/async-client.ts';
 import { ClientNetwork } from '../../io/client/client-network.ts';
@@ -28,6 +28,7 @@ import {
   type ServerAction,
 } from './commands.ts';
 import type { LocalCluster } from './local-cluster.ts';
+import { type Direction, NO_NETWORK_FAULTS, type UdpRelay } from './udp-relay.ts';
 
 /** Long enough to wait for a master failover. */
 const TIMEOUT_MS = 20_000;
@@ -41,17 +42,22 @@ const FLAG_REFUSAL =
 
 export class ClusterCommandRunner {
   readonly #cluster: LocalCluster;
+  readonly #relay: UdpRelay;
   readonly #network: ClientNetwork;
   readonly #writeLine: (line: string) => void;
   readonly #busyClients = new Set<AsyncClient>();
   readonly #idleClients: AsyncClient[] = [];
+  /** The directions in which the relay blocks all datagrams. */
+  #cuts: Direction[] = [];
 
   private constructor(
     cluster: LocalCluster,
+    relay: UdpRelay,
     network: ClientNetwork,
     writeLine: (line: string) => void,
   ) {
     this.#cluster = cluster;
+    this.#relay = relay;
     this.#network = network;
     this.#writeLine = writeLine;
   }
@@ -59,10 +65,11 @@ export class ClusterCommandRunner {
   /** Creates a runner, with its own client socket to the servers. Call `close` when done. */
   static async connect(
     cluster: LocalCluster,
+    relay: UdpRelay,
     writeLine: (line: string) => void,
   ): Promise<ClusterCommandRunner> {
     const network = await ClientNetwork.open(cluster.addresses, NO_AUTHENTICATION, () => {});
-    return new ClusterCommandRunner(cluster, network, writeLine);
+    return new ClusterCommandRunner(cluster, relay, network, writeLine);
   }
 
   /**
@@ -102,14 +109,13 @@ export class ClusterCommandRunner {
       case 'status':
         return this.#status(command.server === null ? this.#cluster.uids : [command.server]);
       case 'cut':
-        this.#cluster.cut(command.directions);
+        this.#relay.cut(command.directions);
+        this.#cuts.push(...command.directions);
         return this.#print('the connection is cut; "heal" restores it');
       case 'mend':
-        this.#cluster.heal(command.directions);
-        if (command.directions !== undefined) return this.#print('these connections are restored');
-        return this.#print('all connections are restored, and no datagrams are dropped');
+        return this.#heal(command.directions);
       case 'loss':
-        this.#cluster.setDropProbability(command.probability);
+        this.#relay.faults = { ...NO_NETWORK_FAULTS, drop: command.probability };
         return this.#print(
           `datagrams between servers are lost with probability ${command.probability}`,
         );
@@ -127,27 +133,43 @@ export class ClusterCommandRunner {
     }
   }
 
+  /** Undoes the cuts in these directions. Without any, undoes all cuts and the loss of datagrams. */
+  #heal(directions?: readonly Direction[]): void {
+    const isSelected = ([from, to]: Direction) =>
+      directions?.some(([a, b]) => a === from && b === to) ?? true;
+    this.#relay.heal(this.#cuts.filter(isSelected));
+    this.#cuts = this.#cuts.filter((cut) => !isSelected(cut));
+    if (directions !== undefined) return this.#print('these connections are restored');
+    this.#relay.faults = NO_NETWORK_FAULTS;
+    this.#print('all connections are restored, and no datagrams are dropped');
+  }
+
   async #controlServer(kind: ServerAction, uid: Uid): Promise<void> {
-    const isRunning = this.#cluster.isRunning(uid);
+    const server = this.#cluster.server(uid);
+    const { isRunning } = server;
     if (kind !== 'start' && kind !== 'restart' && !isRunning) {
       return this.#print(`server ${uid} is not running; "start ${uid}" starts it`);
     }
     if (kind === 'start' && isRunning) return this.#print(`server ${uid} is already running`);
     if (kind === 'kill') {
-      await this.#cluster.kill(uid);
+      await server.kill();
       return this.#print(`server ${uid} was killed`);
     }
     if (kind === 'pause') {
-      this.#cluster.pause(uid);
+      try {
+        server.pause();
+      } catch (error) {
+        throw new Failure(`this system cannot pause server ${uid}: ${describeError(error)}`);
+      }
       return this.#print(`server ${uid} is paused; "resume ${uid}" resumes it`);
     }
     if (kind === 'resume') {
-      this.#cluster.resume(uid);
+      server.resume();
       return this.#print(`server ${uid} has resumed`);
     }
-    if (isRunning) await this.#cluster.stop(uid);
+    if (isRunning) await server.stop();
     if (kind === 'stop') return this.#print(`server ${uid} has stopped`);
-    await this.#cluster.start(uid);
+    await server.start();
   }
 
   async #sendWithoutWaiting(server: Uid, value: string): Promise<void> {

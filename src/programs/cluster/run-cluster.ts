@@ -9,19 +9,24 @@ import {
 } from '../../io/browser/page-server.ts';
 import { describeError } from '../../io/cli/failure.ts';
 import { rewriteCommandsForNpx, shellQuote } from '../../io/cli/invocation.ts';
-import { wrapProse } from '../../io/cli/print-prose.ts';
+import { createLineReader, MAX_OUTPUT_BYTES } from '../../io/cli/line-input.ts';
+import { wrapChildOutput, wrapProse } from '../../io/cli/print-prose.ts';
 import { flushOutput, onSignal, parseArguments, parseWholeNumber } from '../../io/cli/program.ts';
 import { checkLogIsComplete } from '../../io/cli/redirected.ts';
 import { type Cluster, formatAddress } from '../../io/cluster.ts';
 import { exitCleanly, makeNonBlocking, wantsColour } from '../../io/host/terminal.ts';
+import { spawnProgram } from '../../io/processes/server-process.ts';
+import { appendCrashEvent } from '../../io/trace-files/trace-file.ts';
+import { Random } from '../../simulator/world/random.ts';
 import { proseColumns } from '../../trace/wrap-columns.ts';
 import { LiveDiagram } from '../watch/live-diagram.ts';
 import { ClusterCommandRunner } from './command-runner.ts';
 import { completeClusterCommand, isServerAction } from './commands.ts';
-import { LocalCluster, type LocalClusterOptions } from './local-cluster.ts';
+import { describeUnexpectedExit, LocalCluster, type LocalClusterOptions } from './local-cluster.ts';
 import { ClusterPrompt } from './prompt.ts';
 
 const MAX_SERVERS = 9;
+const MAX_SEED = 1e9;
 const INTERRUPTED_EXIT_CODE = 130;
 const CHAR_CODE_OF_A = 65;
 /** The file descriptors of stdin, stdout and stderr. */
@@ -41,6 +46,12 @@ Examples:
 const START_HELP = `
   npm start    uses the addresses in config.ts, where clients look by default
   npm start -- --master`;
+
+interface Options extends Pick<LocalClusterOptions, 'uids' | 'wanted' | 'directory'> {
+  /** Extra flags for every server. */
+  readonly flags: readonly string[];
+  readonly isColoured: boolean;
+}
 
 /**
  * Parses the arguments and runs a cluster until the user quits. Unless `--servers` is given, the
@@ -81,10 +92,7 @@ export async function runClusterProgram(
   );
 }
 
-async function runCluster(
-  options: LocalClusterOptions,
-  listenOptions: ListenOptions,
-): Promise<void> {
+async function runCluster(options: Options, listenOptions: ListenOptions): Promise<void> {
   const { wanted = null } = options;
   // Node aborts at exit if a terminal was closed while it ran. To prevent the abort, `exitCleanly`
   // must know which descriptors were terminals at the start.
@@ -95,13 +103,30 @@ async function runCluster(
   const writeProse = (line: string) => {
     for (const row of wrapProse([line], proseColumns(process.stdout))) writeLine(row);
   };
-  const cluster = await LocalCluster.prepare(options, writeLine);
+  const spawn = (args: readonly string[], uid: Uid) => {
+    const child = spawnProgram('server.ts', [...args, ...options.flags], options.isColoured);
+    for (const input of [child.stdout, child.stderr]) {
+      const prefix = input === child.stderr ? `${uid}: ` : '';
+      createLineReader({ input }, MAX_OUTPUT_BYTES).on('line', (line) => {
+        for (const row of wrapChildOutput(line, prefix)) writeLine(row);
+      });
+    }
+    return child;
+  };
+  const cluster = await LocalCluster.create({ ...options, spawn });
   process.once('exit', () => cluster.closeNow());
-  process.on('SIGCONT', () => cluster.restorePauses());
+  // The shell's `fg` continues every process of a job, including the paused servers.
+  process.on('SIGCONT', () => {
+    for (const server of cluster.servers.values()) if (server.isPaused) server.pause();
+  });
   const shutdown = abortOnSignal();
-  shutdown.signal.addEventListener('abort', () => cluster.expectExits());
+  reportExits(cluster, shutdown.signal, writeLine);
   try {
-    const diagram = await LiveDiagram.open(cluster.traceFiles, listenOptions, writeProse);
+    const relay = await cluster.openRelay(
+      new Random(Math.floor(Math.random() * MAX_SEED), 'relay'),
+    );
+    const traceFiles = cluster.uids.map((uid) => cluster.directory.traceFileOf(uid));
+    const diagram = await LiveDiagram.open(traceFiles, listenOptions, writeProse);
     writeLine(`the diagram is at ${diagram.url}`);
     for (const line of formatConnectHint(cluster, wanted)) writeProse(line);
     await cluster.startAll();
@@ -109,12 +134,13 @@ async function runCluster(
       writeProse(`the live diagram has stopped updating: ${describeError(error)}`);
     });
     // The runner connects as a client, and executes the typed commands until the user quits.
-    const runner = await ClusterCommandRunner.connect(cluster, writeLine);
+    const runner = await ClusterCommandRunner.connect(cluster, relay, writeLine);
     await prompt.run((line) => runner.executeLine(line, shutdown), shutdown.signal);
     runner.close();
     diagram.close();
     await diagramUpdates;
   } finally {
+    await cluster.stopAll();
     await cluster.close();
   }
   checkLogIsComplete(); // unlike a server's log, this one has the answers to commands
@@ -122,9 +148,32 @@ async function runCluster(
   exitCleanly(terminalDescriptors);
 }
 
+/** Prints unexpected exits. Records a kill in the server's trace, which the server could not do. */
+function reportExits(
+  { servers, directory }: LocalCluster,
+  shutdown: AbortSignal,
+  writeLine: (line: string) => void,
+): void {
+  for (const [uid, server] of servers) {
+    server.onExit = (status, isRequested) => {
+      // The terminal sends its signal to the servers too.
+      const problem = isRequested || shutdown.aborted ? null : describeUnexpectedExit(uid, status);
+      if (problem !== null) writeLine(problem);
+      if (typeof status !== 'string') return;
+      try {
+        appendCrashEvent(directory.traceFileOf(uid), uid, Date.now());
+      } catch (error) {
+        writeLine(
+          `cannot record in the trace of ${uid} that it was killed: ${describeError(error)}`,
+        );
+      }
+    };
+  }
+}
+
 /** Returns a hint on how to reach this cluster with a client in another terminal. */
 function formatConnectHint(
-  { addresses, clusterFile, uids }: LocalCluster,
+  { addresses, directory, uids }: LocalCluster,
   wanted: Cluster | null,
 ): string[] {
   const formatAddresses = (cluster: Cluster) => [...cluster.values()].map(formatAddress).join();
@@ -134,7 +183,8 @@ function formatConnectHint(
     return ['in another terminal, try:', `    ${command}`];
   }
   const why = wanted === null ? '' : 'the servers are not at the addresses of config.ts, so ';
-  return [`${why}clients in other terminals need:`, `    --cluster ${shellQuote(clusterFile)}`];
+  const flag = `--cluster ${shellQuote(directory.clusterFile)}`;
+  return [`${why}clients in other terminals need:`, `    ${flag}`];
 }
 
 function createPrompt(uids: readonly Uid[]): ClusterPrompt {

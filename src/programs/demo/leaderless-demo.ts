@@ -6,7 +6,8 @@
 
 import type { Uid } from '../../composable-paxos.ts';
 import type { TraceEvent } from '../../trace/events.ts';
-import { DemoCluster } from './demo-cluster.ts';
+import type { LocalCluster } from '../cluster/local-cluster.ts';
+import { createDemoCluster, runClient, waitForMaster } from './demo-cluster.ts';
 import { narrate, printConclusion, printHeading } from './narration.ts';
 
 /** The message types that each cost a round trip to the peers before a client is answered. */
@@ -16,16 +17,16 @@ const FINAL_VISITS = '5';
 const MASTER_FLAGS = ['--store', '--master', '--quiet'] as const;
 
 export class LeaderlessDemo {
-  readonly #cluster: DemoCluster;
+  readonly #cluster: LocalCluster;
 
-  constructor(cluster: DemoCluster) {
+  constructor(cluster: LocalCluster) {
     this.#cluster = cluster;
   }
 
   async play(): Promise<void> {
     const { uids } = this.#cluster;
     await printHeading('Three servers start, and elect no leader');
-    await Promise.all(uids.map((uid) => this.#cluster.start(uid, '--leaderless')));
+    await this.#cluster.startAll(() => ['--leaderless']);
 
     await printHeading('Any server can commit a write, in one round trip');
     const roundTrips = await writeThroughEach(
@@ -37,24 +38,24 @@ export class LeaderlessDemo {
 
     await printHeading('All servers write the same key: each write lists its dependencies');
     printRoundTrips(await writeThroughEach(this.#cluster, uids, () => 'add visits 1'));
-    await this.#cluster.runClient('A', '--read', 'get visits');
+    await runClient(this.#cluster, 'A', '--read', 'get visits');
 
     await printHeading('B is killed with SIGKILL; the others continue without an election');
-    await this.#cluster.kill('B');
+    await this.#cluster.server('B').kill();
     printRoundTrips(await writeThroughEach(this.#cluster, ['A', 'C'], () => 'add visits 1'));
 
     await printHeading('B starts again, executes the commands that it missed, and serves a read');
-    await this.#cluster.start('B', '--leaderless');
+    await this.#cluster.server('B').start('--leaderless');
     await this.#cluster.waitFor('B to catch up', () =>
       hasExecuted(this.#cluster.directory.eventsOf('B'), FINAL_VISITS),
     );
-    await this.#cluster.runClient('B', '--read', 'get visits');
-    await Promise.all(uids.map((uid) => this.#cluster.stop(uid)));
+    await runClient(this.#cluster, 'B', '--read', 'get visits');
+    await this.#cluster.stopAll();
 
     await printHeading('For comparison: three servers with a master (their output is hidden)');
     const withMaster = await measureWithMaster(uids);
     printRoundTrips(withMaster);
-    await this.#cluster.destroy();
+    await this.#cluster.close();
     const formatCounts = (counts: RoundTrips) =>
       uids.map((uid) => `${uid} ${counts.get(uid)}`).join(', ');
     const comparison = `${formatCounts(roundTrips)}; with a master: ${formatCounts(withMaster)}`;
@@ -71,21 +72,19 @@ function hasExecuted(events: readonly TraceEvent[], answer: string): boolean {
 type RoundTrips = ReadonlyMap<Uid, number>;
 
 async function measureWithMaster(uids: readonly Uid[]): Promise<RoundTrips> {
-  const cluster = await DemoCluster.create(uids);
+  const cluster = await createDemoCluster(uids);
   try {
-    await Promise.all(uids.map((uid) => cluster.start(uid, ...MASTER_FLAGS)));
-    await cluster.waitFor('a master', () => {
-      return uids.find((uid) => cluster.directory.stateOf(uid)?.lease?.holder === uid);
-    });
+    await cluster.startAll(() => MASTER_FLAGS);
+    await waitForMaster(cluster);
     return await writeThroughEach(cluster, uids, (uid) => `set from-${uid} hello`);
   } finally {
-    await cluster.destroy();
+    await cluster.close();
   }
 }
 
 /** Runs one client per server concurrently, each with one write, and counts the round trips. */
 async function writeThroughEach(
-  cluster: DemoCluster,
+  cluster: LocalCluster,
   uids: readonly Uid[],
   commandFor: (uid: Uid) => string,
 ): Promise<RoundTrips> {
@@ -93,7 +92,7 @@ async function writeThroughEach(
   const eventCounts = new Map(
     cluster.uids.map((uid) => [uid, cluster.directory.eventsOf(uid).length]),
   );
-  await Promise.all(uids.map((uid) => cluster.runClient(uid, commandFor(uid))));
+  await Promise.all(uids.map((uid) => runClient(cluster, uid, commandFor(uid))));
   const events = cluster.uids.map((uid) =>
     cluster.directory.eventsOf(uid).slice(eventCounts.get(uid)),
   );

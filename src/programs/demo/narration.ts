@@ -39,15 +39,10 @@ function fitToTerminal(line: string): string {
 }
 
 /** Whether the terminal and the environment allow colour. The demo has no `--no-color` flag. */
-function supportsColour(): boolean {
+export function supportsColour(): boolean {
   return wantsColour({ isColoured: true });
 }
 
 export function bold(text: string): string {
   return supportsColour() ? chalk.bold(text) : text;
-}
-
-/** Returns the environment that makes a child process use the colours of the demo's terminal. */
-export function colourEnvironment(): NodeJS.ProcessEnv {
-  return supportsColour() ? { FORCE_COLOR: `${chalk.level}` } : {};
 }

@@ -4,16 +4,16 @@
  * thousands. The servers' own output would be too long, so the demo summarizes it in lines that
  * start with `--`.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Uid } from '../../composable-paxos.ts';
 import { Failure } from '../../io/cli/failure.ts';
 import { AsyncClient } from '../../io/client/async-client.ts';
 import { ClientNetwork } from '../../io/client/client-network.ts';
-import { freePort, LOOPBACK } from '../../io/processes/free-port.ts';
+import { freePortsFor, LOOPBACK, type Ports } from '../../io/processes/free-port.ts';
 import { NO_AUTHENTICATION } from '../../io/udp/envelope.ts';
 import type { TraceEvent } from '../../trace/events.ts';
 import { compareLogFiles } from '../check/logs.ts';
-import type { DemoCluster } from './demo-cluster.ts';
+import { type LocalCluster, waitUntil } from '../cluster/local-cluster.ts';
+import { runClient } from './demo-cluster.ts';
 import { demoOutput, narrate, printCommand, printConclusion, printHeading } from './narration.ts';
 
 /**
@@ -26,29 +26,29 @@ const MANY_WRITES = 3_000;
 const CONCURRENT_CLIENTS = 32;
 const KEY_COUNT = 1_000;
 const TIMEOUT_MS = 60_000;
-const POLL_INTERVAL_MS = 50;
 
 export class StoreDemo {
-  readonly #cluster: DemoCluster;
-  readonly #httpPorts = new Map<Uid, number>();
+  readonly #cluster: LocalCluster;
+  #httpPorts: Ports = new Map();
   #writeCount = 0;
 
-  constructor(cluster: DemoCluster) {
+  constructor(cluster: LocalCluster) {
     this.#cluster = cluster;
   }
 
   async play(): Promise<void> {
     await printHeading('Three key-value servers start, each as a separate process');
-    await Promise.all(this.#cluster.uids.map((uid) => this.#start(uid)));
+    this.#httpPorts = await freePortsFor(this.#cluster.uids);
+    await this.#cluster.startAll((uid) => this.#flagsOf(uid));
 
     await printHeading('Keys are set through one server, and read through the others');
-    await this.#cluster.runClient('A', 'set color "dark blue"');
-    await this.#cluster.runClient('B', '--read', 'get color');
-    await this.#cluster.runClient('C', 'add visits 1');
-    await this.#cluster.runClient('A', 'add visits 1');
+    await runClient(this.#cluster, 'A', 'set color "dark blue"');
+    await runClient(this.#cluster, 'B', '--read', 'get color');
+    await runClient(this.#cluster, 'C', 'add visits 1');
+    await runClient(this.#cluster, 'A', 'add visits 1');
     // A compare-and-swap, which fails because the colour is not red.
-    await this.#cluster.runClient('B', 'swap color red green');
-    await this.#cluster.runClient('C', '--read', 'keys');
+    await runClient(this.#cluster, 'B', 'swap color red green');
+    await runClient(this.#cluster, 'C', '--read', 'keys');
 
     await printHeading('The same over HTTP: every server serves reads and writes');
     await this.#http('A', 'GET', 'color');
@@ -64,27 +64,20 @@ export class StoreDemo {
   async #killAndRestart(uid: Uid, missedWrites: number): Promise<void> {
     const amount = missedWrites > FEW_WRITES ? 'thousands of' : 'some';
     await printHeading(`${uid} is killed with SIGKILL; ${amount} writes happen while it is down`);
-    await this.#cluster.kill(uid);
+    await this.#cluster.server(uid).kill();
     const targetInstance = await this.#writeConcurrently('A', missedWrites);
 
     await printHeading(`${uid} starts again, learns that it is behind, and fetches what it missed`);
     await this.#restart(uid, targetInstance);
   }
 
-  async #start(uid: Uid): Promise<void> {
-    await this.#cluster.start(uid, ...FLAGS, '--http', `${await this.#httpPortOf(uid)}`);
-  }
-
-  /** Returns a server's HTTP port, which stays the same across restarts. */
-  async #httpPortOf(uid: Uid): Promise<number> {
-    const port = this.#httpPorts.get(uid) ?? (await freePort());
-    this.#httpPorts.set(uid, port);
-    return port;
+  #flagsOf(uid: Uid): string[] {
+    return [...FLAGS, '--http', `${this.#httpPorts.get(uid)}`];
   }
 
   /** Prints the equivalent `curl` command, sends the request, and prints the response. */
   async #http(uid: Uid, method: 'GET' | 'PUT', key: string, body?: string): Promise<void> {
-    const url = `http://${LOOPBACK}:${await this.#httpPortOf(uid)}/kv/${key}`;
+    const url = `http://${LOOPBACK}:${this.#httpPorts.get(uid)}/kv/${key}`;
     printCommand(`curl ${body === undefined ? '' : `-X ${method} -d ${body} `}${url}`);
     const reply = await fetch(url, body === undefined ? { method } : { method, body });
     const text = (await reply.text()).trim();
@@ -98,7 +91,7 @@ export class StoreDemo {
    */
   async #restart(uid: Uid, targetInstance: number): Promise<void> {
     const eventCount = this.#cluster.directory.eventsOf(uid).length;
-    await this.#start(uid);
+    await this.#cluster.server(uid).start(...this.#flagsOf(uid));
     const newEvents = () => this.#cluster.directory.eventsOf(uid).slice(eventCount);
     const caughtUp = await this.#cluster.waitFor(`${uid} to catch up`, () => {
       return newEvents().find((event, index, events) => {
@@ -153,13 +146,12 @@ export class StoreDemo {
     await printHeading('The state files of the three servers are compared');
     const compare = () => compareLogFiles([this.#cluster.directory.stateDirectory]);
     let comparison = compare();
-    const deadlineMs = performance.now() + TIMEOUT_MS;
-    while (!comparison.isLevel && performance.now() < deadlineMs) {
-      await sleep(POLL_INTERVAL_MS);
+    await waitUntil(() => {
       comparison = compare();
-    }
+      return comparison.isLevel;
+    }, TIMEOUT_MS);
     const { isLevel, sentence } = comparison;
-    await this.#cluster.destroy();
+    await this.#cluster.close();
     if (!isLevel) throw new Failure(`the servers have not converged: ${sentence}`);
     printConclusion(`${sentence}.`);
   }

@@ -12,7 +12,6 @@ import { addressOf } from '../../io/cluster.ts';
 import type { ClusterMembers } from '../../io/host/host.ts';
 import { hintForNoAnswer } from '../../io/udp/no-answer.ts';
 import { clusterName, foundersOf } from '../../messages.ts';
-import { STORE_REASON } from '../../store/messages/reasons.ts';
 import type { ExtendedOptions } from './extension-options.ts';
 import { describeMissingState } from './member-errors.ts';
 
@@ -53,7 +52,7 @@ function checkFlags(name: string, { isMaster, hasHeartbeats, isStore }: Extended
 function describeProblem(problem: JoinProblem, contact: string, options: ExtendedOptions): string {
   const { uid, cluster, protection } = options;
   if (problem.kind === 'name taken') {
-    const reason = `the name ${uid} ${STORE_REASON.nameTaken}`;
+    const reason = `the name ${uid} is already taken by a member of the cluster`;
     const why = `this server cannot act as that member, because ${describeMissingState(options)}`;
     const advice = `if its state is lost, join under a new name, like ${problem.freeName}`;
     return `${reason}, and ${why}; ${advice}`;

@@ -7,7 +7,6 @@ import { newNameFor } from '../../layers/lost-disk/new-name.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
 import type { ServerState } from '../../state.ts';
 import type {} from '../../store/messages/members-link.ts'; // adds `membership` to `ChainState`
-import { STORE_REASON } from '../../store/messages/reasons.ts';
 import type { PlainOptions } from './plain-options.ts';
 import { type AdviceOptions, adviceForLostState } from './recovery-advice.ts';
 
@@ -24,7 +23,7 @@ export function describeMissingState({
 /** Explains why a founder with `--members` does not start with an empty directory. */
 export function explainEmptyFounder(options: AdviceOptions): Failure {
   const { uid } = options;
-  const why = `server ${uid} ${STORE_REASON.emptyFounder} ${options.stateDirectory}`;
+  const why = `server ${uid} has no state in ${options.stateDirectory}`;
   return new FailureWithAdvice(why, [
     'If this is the first start of a new cluster, add --new-cluster, for this start only.',
     `Otherwise start ${uid} from the same working directory as before, or pass its state ` +

@@ -17,7 +17,4 @@ export const STORE_REASON = {
     `${silent} ${verb} not answer, and without ${pronoun} there is no quorum of ${voters}: ` +
     `start ${silent} first, or remove ${pronoun}, too`,
   handoverFirst: 'the master must release its lease first',
-  // Why a server refuses to join. Part of a longer error message.
-  emptyFounder: 'has no state in',
-  nameTaken: 'is already taken by a member of the cluster',
 } as const;

@@ -72,7 +72,7 @@ suite('After kill -9, even a stuck server ends', { ...NEEDS_SH, concurrency: tru
 test('A server stops gracefully when the pipe from its program closes', NEEDS_SH, async (t) => {
   const { clusterFile, stateDirectory } = await prepareCluster(t, { uids: ['A'] });
   const args = ['A', '--cluster', clusterFile, '--state-dir', stateDirectory];
-  const server = spawnProgram('server.ts', args, process.env);
+  const server = spawnProgram('server.ts', args);
   t.after(() => server.kill('SIGKILL'));
   await withDeadline('the server to start', once(server.stdout, 'data'));
   server.stdin.end();

@@ -17,7 +17,7 @@ import { removeTree } from '../../../src/io/cli/remove-tree.ts';
 import { readTraces, TraceStream } from '../../../src/io/trace-files/read-traces.ts';
 import { appendCrashEvent, TraceFile } from '../../../src/io/trace-files/trace-file.ts';
 import { checkTraces } from '../../../src/programs/check/traces.ts';
-import { TraceReader } from '../../../src/programs/demo/trace-reader.ts';
+import { TraceReader } from '../../../src/programs/cluster/trace-reader.ts';
 import { run } from '../../../src/simulator/run.ts';
 import { generateSchedule } from '../../../src/simulator/schedules/schedule.ts';
 import { stateAfterDiskLoss } from '../../../src/state.ts';

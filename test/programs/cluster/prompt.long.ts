@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { readTraces } from '../../../src/io/trace-files/read-traces.ts';
 import { checkTraces } from '../../../src/programs/check/traces.ts';
-import { TraceReader } from '../../../src/programs/demo/trace-reader.ts';
+import { TraceReader } from '../../../src/programs/cluster/trace-reader.ts';
 import { buildDiagram } from '../../../src/trace/diagram/diagram.ts';
 import { statusWithA } from '../../support/cluster-status.ts';
 import { PARENT_FIRST, SERVER_FIRST, SERVER_KILLED } from '../../support/early-ctrl-c.ts';

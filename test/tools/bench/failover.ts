@@ -3,7 +3,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../../../src/io/cli/failure.ts';
 import { MAX_SILENCE_MS } from './client.ts';
 import { findLeader, type Member, pollServers } from './members.ts';
-import { type BenchProcesses, killProcess } from './processes.ts';
 
 const ATTEMPT_INTERVAL_MS = 25;
 /** The time that a restarted server gets to settle before the next kill. */
@@ -13,7 +12,6 @@ const MAX_EXTRA_WAIT_MS = 500;
 
 /** Kills the leader `kills` times, restarts it each time, and returns the failover times in ms. */
 export async function measureFailovers(
-  processes: BenchProcesses,
   members: readonly Member[],
   kills: number,
 ): Promise<number[]> {
@@ -23,10 +21,10 @@ export async function measureFailovers(
     await sleep(SETTLE_MS + Math.random() * MAX_EXTRA_WAIT_MS);
     const leader = await findLeader(members);
     const killedAtMs = performance.now();
-    await killProcess(leader.child);
+    await leader.process.kill();
     await writeToAny(members.filter((member) => member !== leader));
     eachMs.push(performance.now() - killedAtMs);
-    leader.child = processes.respawn(leader.child);
+    await leader.process.start();
   }
   return eachMs;
 }

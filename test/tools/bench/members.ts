@@ -1,14 +1,14 @@
 /** What the comparison needs from a cluster, whether it is a store or etcd. */
-import type { ChildProcess } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../../../src/io/cli/failure.ts';
+import type { ServerProcess } from '../../../src/io/processes/server-process.ts';
 
 const ELECTION_TIMEOUT_MS = 120_000;
 const POLL_MS = 100;
 
 /** A server, and its clients: over HTTP for a store, and over gRPC for etcd. */
 export interface Member {
-  child: ChildProcess;
+  readonly process: ServerProcess;
   isLeader(): Promise<boolean>;
   /** Resolves when the write is confirmed, and rejects on any other outcome. */
   put(key: string, value: string): Promise<unknown>;

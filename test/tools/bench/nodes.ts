@@ -31,8 +31,11 @@ export async function measureNodes(
     CALLING_NODES[subject].includes(index),
   );
   const measurements = await Promise.all(
-    callingNodes.map(({ child }, index) =>
-      runLoad(child, { callers: Math.floor((callers + index) / callingNodes.length), durationMs }),
+    callingNodes.map(({ process }, index) =>
+      runLoad(process.child, {
+        callers: Math.floor((callers + index) / callingNodes.length),
+        durationMs,
+      }),
     ),
   );
   const eachMs = measurements.flatMap((measurement) => measurement.eachMs);

@@ -1,5 +1,5 @@
 /** Starts and stops the benchmark's processes: clusters of several kinds, and a UDP echo. */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, type SpawnOptions, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { cpus } from 'node:os';
@@ -10,10 +10,8 @@ import { removeTree } from '../../../src/io/cli/remove-tree.ts';
 import { freePort, freePortsFor } from '../../../src/io/processes/free-port.ts';
 import { nodeArguments } from '../../../src/io/processes/node-arguments.ts';
 import { reapAfterExit } from '../../../src/io/processes/reaper.ts';
-import {
-  ClusterDirectory,
-  writeClusterFile,
-} from '../../../src/programs/cluster/cluster-directory.ts';
+import { ServerProcess } from '../../../src/io/processes/server-process.ts';
+import { LocalCluster } from '../../../src/programs/cluster/local-cluster.ts';
 import { BenchClients } from './client.ts';
 import { planEtcdCluster } from './etcd.ts';
 import { HttpClients } from './http-clients.ts';
@@ -30,7 +28,7 @@ export type Kind =
   | 'node'
   | 'textbook';
 export const KINDS: readonly Kind[] = ['floor', 'master', 'plain'];
-/** The kinds that run a script of their own instead of `server.ts`. */
+/** The kinds whose script takes a name, a cluster file and a directory instead of flags. */
 const OWN_SCRIPTS: Partial<Readonly<Record<Kind, string>>> = {
   floor: 'test/tools/bench/floor.ts',
   append: 'test/tools/bench/append-floor.ts',
@@ -55,10 +53,9 @@ const SIGNALS = Object.keys(EXIT_CODES) as (keyof typeof EXIT_CODES)[];
 export const CAN_PIN_TO_CORE =
   cpus().length > 1 && spawnSync('taskset', ['--version']).status === 0;
 
-/** A server's process, its arguments and ports, and the clients connected to it. */
+/** A server's process, its ports, and the clients connected to it. */
 export interface BenchServer {
-  readonly child: ChildProcess;
-  readonly args: readonly string[];
+  readonly process: ServerProcess;
   readonly port: number;
   readonly httpPort: number;
   readonly clients: BenchClients;
@@ -67,9 +64,9 @@ export interface BenchServer {
 /** Every process of the benchmark. All of them write into one directory. */
 export class BenchProcesses {
   readonly #directory: string;
-  readonly #children: ChildProcess[] = [];
+  readonly #processes: ServerProcess[] = [];
   /** The process to which each group of clients is connected. */
-  readonly #clients = new Map<BenchClients, ChildProcess>();
+  readonly #clients = new Map<BenchClients, ServerProcess>();
   /** Cleanup functions for other resources. */
   readonly #cleanups: (() => void)[] = [];
   /** The servers of each cluster, with the leader first, by the leader's clients. */
@@ -80,7 +77,7 @@ export class BenchProcesses {
   readonly #onSignal = (signal: keyof typeof EXIT_CODES) => process.exit(EXIT_CODES[signal]);
   /** Synchronous, so that every instance cleans up, and no measurement goes on meanwhile. */
   readonly #onExit = () => {
-    for (const child of this.#children) child.kill('SIGKILL');
+    for (const server of this.#processes) void server.kill();
     removeTree(this.#directory);
   };
 
@@ -108,33 +105,34 @@ export class BenchProcesses {
     kind: Kind,
     extraFlags: readonly string[] = [],
   ): Promise<readonly BenchServer[]> {
-    const directory = mkdtempSync(join(this.#directory, `${kind}-`));
-    const { clusterFile, stateDirectory } = new ClusterDirectory(directory);
-    const ports = await freePortsFor(UIDS);
     const httpPorts = await freePortsFor(UIDS);
-    writeClusterFile(clusterFile, ports);
-
-    const ownScript = OWN_SCRIPTS[kind];
-    const servers = [...ports].map(([uid, port]) => {
-      const httpPort = httpPorts.get(uid) ?? 0;
-      const http = kind === 'store' ? ['--http', `${httpPort}`] : [];
-      const flags = [...serverFlags(kind, clusterFile, stateDirectory), ...http, ...extraFlags];
-      const args =
-        ownScript === undefined
-          ? [kind === 'textbook' ? LOG_SERVER : 'server.ts', uid, ...flags]
-          : [ownScript, uid, clusterFile, stateDirectory];
-      return { child: this.#spawn(...args), args, port, httpPort };
+    const cluster: LocalCluster = await LocalCluster.create({
+      uids: UIDS,
+      directory: mkdtempSync(join(this.#directory, `${kind}-`)),
+      isTraced: false,
+      spawn(args, uid) {
+        const { clusterFile, stateDirectory } = cluster.directory;
+        const ownScript = OWN_SCRIPTS[kind];
+        if (ownScript !== undefined) return spawnNode(ownScript, uid, clusterFile, stateDirectory);
+        if (kind === 'textbook') return spawnNode(LOG_SERVER, ...args, ...extraFlags);
+        const http = kind === 'store' ? ['--http', `${httpPorts.get(uid)}`] : [];
+        // `--quiet`, because printing an event takes longer than handling it.
+        const flags = ['--quiet', ...(SERVER_FLAGS[kind] ?? []), ...http, ...extraFlags];
+        return spawnNode('server.ts', ...args, ...flags);
+      },
     });
     return Promise.all(
-      servers.map(async (server) => {
-        return { ...server, clients: await this.#connect(server.child, server.port) };
+      [...cluster.addresses].map(async ([uid, { port }]) => {
+        const process = this.#start(cluster.server(uid));
+        const httpPort = httpPorts.get(uid) ?? 0;
+        return { process, port, httpPort, clients: await this.#connect(process, port) };
       }),
     );
   }
 
   /** Returns the resident memory of the store's master, in MB. */
   megabytesOfStore(): number {
-    const pid = this.#store[0]?.child.pid;
+    const pid = this.#store[0]?.process.child.pid;
     const { stdout } = spawnSync('ps', ['-o', 'rss=', '-p', `${pid}`]);
     return (Number(stdout) * 1_024) / 1_000_000;
   }
@@ -149,10 +147,10 @@ export class BenchProcesses {
 
   /** Returns the members of a cluster that `startCluster` started, with its first leader first. */
   membersOf(leader: BenchClients): Member[] {
-    return (this.#clusters.get(leader) ?? []).map(({ child, clients }) => {
+    return (this.#clusters.get(leader) ?? []).map(({ process, clients }) => {
       const http = this.httpOf(clients);
       return {
-        child,
+        process,
         put: (key, body) => http.ask({ method: 'PUT', path: `/kv/${key}`, body }),
         get: (key) => http.ask({ method: 'GET', path: `/kv/${key}` }),
         isLeader: () => isMaster(clients),
@@ -160,19 +158,15 @@ export class BenchProcesses {
     });
   }
 
-  /** Starts a process that has exited again, with the same arguments. */
-  respawn(child: ChildProcess): ChildProcess {
-    return this.#spawnProgram(child.spawnfile, child.spawnargs.slice(1));
-  }
-
   /** Kills a follower of the store, restarts it, and measures the time until it answers. */
   async restartStore(): Promise<Restart> {
     const [, follower] = this.#store;
     if (follower === undefined) throw new Error('cannot restart a store: no store was started');
-    const { child, args, port } = follower;
-    await killProcess(child);
+    const { process, port } = follower;
+    await process.kill();
     const startMs = performance.now();
-    const clients = await this.#connect(this.#spawn(...args), port);
+    await process.start();
+    const clients = await this.#connect(process, port);
     const tookMs = performance.now() - startMs;
     const status = await clients.answerTo((requestId) => ({ type: 'status', requestId }));
     const instanceNumber = status.type === 'status_report' ? status.instanceNumber : 0;
@@ -183,13 +177,16 @@ export class BenchProcesses {
     const plans = await planEtcdCluster(mkdtempSync(join(this.#directory, 'etcd-')));
     return plans.map(({ args, client }) => {
       this.#cleanups.push(() => client.close());
-      return Object.assign(client, { child: this.#spawnProgram(program, args) });
+      // etcd logs its routine work to standard error.
+      const server = new ServerProcess(() => spawnReaped(program, args, { stdio: 'ignore' }));
+      return Object.assign(client, { process: this.#start(server) });
     });
   }
 
   async startEcho(): Promise<BenchClients> {
     const port = await freePort();
-    return this.#connect(this.#spawn('test/tools/bench/floor.ts', `${port}`), port);
+    const echo = new ServerProcess(() => spawnNode('test/tools/bench/floor.ts', `${port}`));
+    return this.#connect(this.#start(echo), port);
   }
 
   /**
@@ -201,26 +198,32 @@ export class BenchProcesses {
   placeOnCores(targets: readonly BenchClients[]): void {
     if (!CAN_PIN_TO_CORE) return;
     const leaders = new Set(targets.map((clients) => this.#clients.get(clients)));
-    const others = this.#children.filter((child) => !leaders.has(child));
+    const others = this.#processes.filter((server) => !leaders.has(server));
     pinToCore(0, process.pid);
-    for (const leader of leaders) pinToCore(1, leader?.pid);
-    for (const [index, { pid }] of others.entries()) pinToCore(index % 2, pid);
+    for (const leader of leaders) pinToCore(1, leader?.child.pid);
+    for (const [index, { child }] of others.entries()) pinToCore(index % 2, child.pid);
   }
 
   /** Kills all processes, and removes what they have written. */
   async end(): Promise<void> {
     for (const clients of this.#clients.keys()) clients.close();
     for (const close of this.#cleanups) close();
-    await Promise.all(this.#children.map(killProcess));
+    await Promise.all(this.#processes.map((server) => server.kill()));
     for (const signal of SIGNALS) process.off(signal, this.#onSignal);
     process.off('exit', this.#onExit);
     removeTree(this.#directory);
   }
 
-  async #connect(child: ChildProcess, port: number): Promise<BenchClients> {
+  #start(server: ServerProcess): ServerProcess {
+    this.#processes.push(server);
+    void server.start();
+    return server;
+  }
+
+  async #connect(server: ServerProcess, port: number): Promise<BenchClients> {
     const clients = await BenchClients.connect(port);
-    this.#clients.set(clients, child);
-    const exitFailure = once(child, 'exit').then(() => {
+    this.#clients.set(clients, server);
+    const exitFailure = once(server.child, 'exit').then(() => {
       throw new Failure('a benchmark process exited before it was ready');
     });
     exitFailure.catch(() => {}); // every process exits when the benchmark ends
@@ -230,38 +233,25 @@ export class BenchProcesses {
     ]);
     return clients;
   }
-
-  #spawn(...[file = '', ...args]: readonly string[]): ChildProcess {
-    return this.#spawnProgram(process.execPath, [...nodeArguments(file), ...args]);
-  }
-
-  /** Shows the standard error of Node programs only, because etcd logs its routine work there. */
-  #spawnProgram(program: string, args: readonly string[]): ChildProcess {
-    const { PAXOS_KEY: _key, ...env } = process.env;
-    const child =
-      program === process.execPath
-        ? spawn(program, args, { cwd: PROJECT, env, stdio: ['ignore', 'ignore', 'inherit', 'ipc'] })
-        : spawn(program, args, { stdio: 'ignore' });
-    reapAfterExit(child);
-    this.#children.push(child);
-    return child;
-  }
 }
 
-function serverFlags(kind: Kind, clusterFile: string, stateDirectory: string): string[] {
-  const flags = ['--cluster', clusterFile, '--state-dir', stateDirectory];
-  // `--quiet`, because printing an event takes longer than handling it.
-  return kind === 'textbook' ? flags : [...(SERVER_FLAGS[kind] ?? []), '--quiet', ...flags];
+/** Discards the standard output, because reading it would take time from the measurement. */
+function spawnNode(file: string, ...args: readonly string[]): ChildProcess {
+  return spawnReaped(process.execPath, [...nodeArguments(file), ...args], {
+    cwd: PROJECT,
+    env: { ...process.env, PAXOS_KEY: undefined },
+    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
+  });
+}
+
+function spawnReaped(program: string, args: readonly string[], options: SpawnOptions) {
+  const child = spawn(program, args, options);
+  reapAfterExit(child);
+  return child;
 }
 
 function pinToCore(core: number, pid: number | undefined): void {
   spawnSync('taskset', ['-acp', `${core}`, `${pid}`]);
-}
-
-/** Sends SIGKILL, and waits until the process has exited. */
-export async function killProcess(child: ChildProcess): Promise<void> {
-  child.kill('SIGKILL');
-  if (child.exitCode === null && child.signalCode === null) await once(child, 'exit');
 }
 
 export async function isMaster(server: BenchClients): Promise<boolean> {

@@ -208,7 +208,7 @@ async function compareFailovers(
         subject === 'etcd'
           ? await processes.startEtcd(etcd)
           : processes.membersOf(await processes.startCluster('store', [subject]));
-      return measureFailovers(processes, members, kills);
+      return measureFailovers(members, kills);
     });
     failovers.push({ subject, eachMs });
   }

@@ -40,7 +40,7 @@ const buildGet: RequestBuilder = (requestId) => {
 
 export async function startFloor(processes: BenchProcesses): Promise<[StoreSubject, Workload][]> {
   const floor = await processes.startCluster('append');
-  const servers = processes.membersOf(floor).map(({ child }) => child);
+  const servers = processes.membersOf(floor).map(({ process }) => process.child);
   return [['floor', { servers, hasSameLeader: async () => true, ...overUdp(floor, buildSet) }]];
 }
 
@@ -91,7 +91,7 @@ async function workloadsAtLeader(
   const followers = members.filter((member) => member !== leader);
   const workloadOf = (request: () => Promise<unknown>): Workload => ({
     measure: (clients, count) => measureClosedLoop(clients, (sent) => sent < count, request),
-    servers: [leader, ...followers].map(({ child }) => child),
+    servers: [leader, ...followers].map(({ process }) => process.child),
     hasSameLeader: async () => (await findLeader(members)) === leader,
   });
   const writes = workloadOf(() => leader.put(nextKey(), VALUE));

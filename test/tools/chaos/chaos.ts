@@ -21,6 +21,7 @@ import { LEASE_WINDOW_MS } from '../../../src/master-strategy.ts';
 import { type CheckedHistory, checkHistory } from '../../../src/programs/check/history.ts';
 import { compareLogFiles } from '../../../src/programs/check/logs.ts';
 import { checkTraces, describeViolation } from '../../../src/programs/check/traces.ts';
+import { waitUntil } from '../../../src/programs/cluster/local-cluster.ts';
 import { addKindFlags } from '../../../src/programs/server/flags.ts';
 import { flagsForKind, validateKind } from '../../../src/programs/server/mode-flags.ts';
 import { StoreWorkload } from '../../../src/simulator/clients/store-clients.ts';
@@ -36,7 +37,7 @@ import {
   replayChanges,
 } from '../../../src/trace/checker/watch-history.ts';
 import { UdpChaosClient } from './clients.ts';
-import { ChaosCluster, type ChaosServer, PROBE_COMMAND, waitUntil } from './cluster.ts';
+import { ChaosCluster, type ChaosServer, PROBE_COMMAND } from './cluster.ts';
 import { HttpChaosClient } from './http-client.ts';
 import { MembersChaos, type MembershipCounter } from './members.ts';
 import {

@@ -6,7 +6,6 @@
 import { mkdirSync, mkdtempSync, readdirSync, unlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { isUpdate, type Link } from '../../../src/chain.ts';
 import type { Uid } from '../../../src/composable-paxos.ts';
@@ -17,20 +16,17 @@ import {
   freePorts,
   freePortsFor,
   LOOPBACK,
+  type Ports,
   waitForRelease,
 } from '../../../src/io/processes/free-port.ts';
-import { ServerProcess } from '../../../src/io/processes/server-process.ts';
+import { type ServerProcess, spawnProgram } from '../../../src/io/processes/server-process.ts';
 import type { NetworkFaults } from '../../../src/io/udp/udp-messenger.ts';
-import {
-  ClusterDirectory,
-  writeClusterFile,
-} from '../../../src/programs/cluster/cluster-directory.ts';
+import type { ClusterDirectory } from '../../../src/programs/cluster/cluster-directory.ts';
+import { LocalCluster, waitUntil } from '../../../src/programs/cluster/local-cluster.ts';
 import { UdpRelay } from '../../../src/programs/cluster/udp-relay.ts';
-import { REASON } from '../../../src/reasons.ts';
 import type { Random } from '../../../src/simulator/world/random.ts';
 import type { ServerState } from '../../../src/state.ts';
 import { chainOf, unbatchLink } from '../../../src/store/messages/links.ts';
-import { STORE_REASON } from '../../../src/store/messages/reasons.ts';
 import { compareLogs, TracedLog } from '../../../src/trace/checker/compare-logs.ts';
 import type { TraceEvent } from '../../../src/trace/events.ts';
 import { leaseEndAfter } from '../../../src/trace/master.ts';
@@ -41,22 +37,19 @@ export const PROBE_COMMAND = 'set healed';
 /** The flags that make a server a key-value store, with an HTTP API. */
 const STORE_FLAGS = ['--store', '--leaderless'];
 
-const PROCESS_TIMEOUT_MS = 40_000;
-const POLL_MS = 25;
+/** Parts of the errors with which a server refuses to start on an empty disk. */
+const REFUSALS = [
+  'remembers an earlier state of it',
+  'has no state in',
+  'is already taken by a member',
+];
 
-/** Polls until `condition` returns true. Returns false if that takes longer than `timeoutMs`. */
-export async function waitUntil(condition: () => boolean, timeoutMs: number): Promise<boolean> {
-  const deadlineMs = performance.now() + timeoutMs;
-  while (!condition()) {
-    if (performance.now() > deadlineMs) return false;
-    await sleep(POLL_MS);
-  }
-  return true;
-}
+const PROCESS_TIMEOUT_MS = 40_000;
 
 /** One server, across all its restarts. */
-export class ChaosServer extends ServerProcess {
+export class ChaosServer {
   readonly uid: Uid;
+  readonly process: ServerProcess;
   readonly port: number;
   readonly httpPort: number;
   /** The server's log as reconstructed from its trace, if it is a store. */
@@ -70,38 +63,35 @@ export class ChaosServer extends ServerProcess {
   /** True once it is a member, after which an unexpected exit fails the run. */
   #mustKeepRunning: boolean;
   readonly #directory: ClusterDirectory;
+  readonly #flags: readonly string[];
   readonly #onFailure: (failure: Failure) => void;
   #stderr = '';
 
   constructor(
     uid: Uid,
     [port, httpPort]: readonly [number, number],
-    directory: ClusterDirectory,
+    cluster: LocalCluster,
     flags: readonly string[],
     onFailure: (failure: Failure) => void,
-    isFounder = true,
   ) {
-    const files = [...directory.flagsOf(uid), '--quiet'];
     const http = flags.some((flag) => STORE_FLAGS.includes(flag)) ? ['--http', `${httpPort}`] : [];
-    const cluster = isFounder ? ['--cluster', directory.clusterFileOf(uid)] : [];
-    super([uid, ...cluster, ...files, ...flags, ...http], {
-      said: (line, isStderr) => {
-        if (isStderr) this.#stderr += `${line}\n`;
-      },
-      ended: (exitStatus) => {
-        if (!this.#mustKeepRunning || (this.mayLeave && exitStatus === 0)) return;
-        const stderr = this.#stderr.trim();
-        const message = `server ${uid} exited unexpectedly with ${exitStatus}: ${stderr}`;
-        onFailure(new Failure(message));
-      },
-    });
-    this.#mustKeepRunning = isFounder;
+    this.#mustKeepRunning = cluster.uids.includes(uid);
     this.uid = uid;
+    this.process = cluster.server(uid);
     this.port = port;
     this.httpPort = httpPort;
     this.log = new TracedLog(uid);
-    this.#directory = directory;
+    this.#directory = cluster.directory;
+    this.#flags = ['--quiet', ...flags, ...http];
     this.#onFailure = onFailure;
+    this.process.onExit = (status, isRequested) => {
+      if (isRequested || !this.#mustKeepRunning || (this.mayLeave && status === 0)) return;
+      this.#fail(`exited unexpectedly with ${status}: ${this.#stderr.trim()}`);
+    };
+  }
+
+  get isRunning(): boolean {
+    return this.process.isRunning;
   }
 
   /** The events that it has traced so far. */
@@ -113,37 +103,28 @@ export class ChaosServer extends ServerProcess {
     return this.#directory.stateOf(this.uid);
   }
 
-  /**
-   * Starts or restarts it, with these additional flags, and waits until it runs or has failed to
-   * start.
-   */
-  override async start(...flags: readonly string[]): Promise<void> {
-    const startCount = this.#directory.countStarts(this.uid);
-    await super.start(...flags);
-    const isDone = () => !this.isRunning || this.#directory.countStarts(this.uid) > startCount;
-    if (await waitUntil(isDone, PROCESS_TIMEOUT_MS)) return;
-    this.#onFailure(new Failure(`server ${this.uid} did not start within the timeout`));
+  /** Starts or restarts it with these extra flags, and waits until it runs or has exited. */
+  async start(...flags: readonly string[]): Promise<void> {
+    if (!(await this.#tryStart(flags)) && this.isRunning)
+      this.#fail('did not start within the timeout');
   }
 
   /** Starts it for the first time, and waits until its peers have vouched for it. */
   async found(hasMembers: boolean): Promise<void> {
     await this.start(...(hasMembers ? ['--new-cluster'] : []));
-    const hasVote = () => this.#directory.hasVote(this.uid);
-    if (await waitUntil(() => !this.isRunning || hasVote(), PROCESS_TIMEOUT_MS)) return;
-    this.#onFailure(new Failure(`server ${this.uid} got no vote within the timeout`));
+    const isDone = () => !this.isRunning || this.#directory.hasVote(this.uid);
+    if (!(await waitUntil(isDone, PROCESS_TIMEOUT_MS)))
+      this.#fail('got no vote within the timeout');
   }
 
-  override async kill(): Promise<void> {
-    await super.kill();
+  async kill(): Promise<void> {
+    await this.process.kill();
     await waitForRelease(this.port);
   }
 
   /** Starts a server that joins the cluster. If it is not admitted, kills it and returns false. */
   async join(): Promise<boolean> {
-    await super.start();
-    const hasStarted = () => this.#directory.countStarts(this.uid) > 0;
-    await waitUntil(() => !this.isRunning || hasStarted(), PROCESS_TIMEOUT_MS);
-    this.#mustKeepRunning = this.isRunning && hasStarted();
+    this.#mustKeepRunning = await this.#tryStart([]);
     if (!this.#mustKeepRunning) await this.kill();
     return this.#mustKeepRunning;
   }
@@ -158,25 +139,18 @@ export class ChaosServer extends ServerProcess {
     const { path, stateDirectory } = this.#directory;
     const emptyDirectory = mkdtempSync(join(path, 'empty-'));
     this.#mustKeepRunning = false;
-    await super.start(
+    await this.#spawn([
       '--state-dir',
       emptyDirectory,
       '--trace',
       join(emptyDirectory, 'trace.ndjson'),
-    );
-    const isRefused = () =>
-      !this.isRunning &&
-      (this.#stderr.includes(REASON.remembersState) ||
-        this.#stderr.includes(STORE_REASON.emptyFounder) ||
-        this.#stderr.includes(STORE_REASON.nameTaken));
-    await waitUntil(isRefused, PROCESS_TIMEOUT_MS);
-    this.#mustKeepRunning = true;
-    if (!isRefused()) {
-      return this.#onFailure(
-        new Failure(`server ${this.uid} did not refuse to start with an empty disk`),
-      );
+    ]);
+    const isRefused = () => !this.isRunning && REFUSALS.some((text) => this.#stderr.includes(text));
+    if (!(await waitUntil(isRefused, PROCESS_TIMEOUT_MS))) {
+      return this.#fail('did not refuse to start with an empty disk');
     }
-    this.#stderr = '';
+    await this.kill(); // waits until its exit has been reported
+    this.#mustKeepRunning = true;
     if (!shouldRejoin) return await this.start();
     for (const name of readdirSync(stateDirectory)) {
       if (name.startsWith(`${this.uid}.`)) unlinkSync(join(stateDirectory, name));
@@ -187,13 +161,29 @@ export class ChaosServer extends ServerProcess {
   /** Stops the server as Ctrl-C does, and waits until it has exited. */
   async end(): Promise<void> {
     if (!this.isRunning) return;
-    const exitStatus = await this.stop(PROCESS_TIMEOUT_MS);
-    if (exitStatus === null)
-      return this.#onFailure(new Failure(`server ${this.uid} did not stop within the timeout`));
-    if (exitStatus !== 0)
-      this.#onFailure(
-        new Failure(`server ${this.uid} was stopped and exited with ${exitStatus}, expected 0`),
-      );
+    const status = await this.process.stop(PROCESS_TIMEOUT_MS);
+    if (status === 'SIGKILL') this.#fail('did not stop within the timeout');
+    else if (status !== 0) this.#fail(`was stopped and exited with ${status}, expected 0`);
+  }
+
+  /** Returns true if the server has traced its start in time, and still runs. */
+  async #tryStart(flags: readonly string[]): Promise<boolean> {
+    const eventCount = this.events.length;
+    await this.#spawn(flags);
+    const hasStarted = () => this.events.slice(eventCount).some(({ event }) => event === 'start');
+    await waitUntil(() => !this.isRunning || hasStarted(), PROCESS_TIMEOUT_MS);
+    return this.isRunning && hasStarted();
+  }
+
+  #spawn(flags: readonly string[]): Promise<void> {
+    const started = this.process.start(...this.#flags, ...flags);
+    this.#stderr = '';
+    this.process.child.stderr?.setEncoding('utf8').on('data', (text) => (this.#stderr += text));
+    return started;
+  }
+
+  #fail(problem: string): void {
+    this.#onFailure(new Failure(`server ${this.uid} ${problem}`));
   }
 }
 
@@ -214,24 +204,26 @@ export class ChaosCluster {
   readonly #executedProbes = new Map<Uid, Set<string>>();
   /** The wall-clock time in milliseconds at which each server's own lease ends. */
   readonly #leaseEnds = new Map<Uid, number | null>();
+  readonly #cluster: LocalCluster;
   readonly #flags: readonly string[];
   readonly #eventsRead = new Map<ChaosServer, number>();
 
   private constructor(
-    directory: ClusterDirectory,
+    cluster: LocalCluster,
     relay: UdpRelay,
-    ports: ReadonlyMap<Uid, readonly [number, number]>,
+    httpPorts: Ports,
     flags: readonly string[],
   ) {
     this.isStore = flags.some((flag) => STORE_FLAGS.includes(flag));
     this.#isLeaderless = flags.includes('--leaderless');
-    this.directory = directory;
+    this.#cluster = cluster;
+    this.directory = cluster.directory;
     this.relay = relay;
-    this.history = new HistoryFile(join(directory.path, 'history.ndjson'), this.isStore);
+    this.history = new HistoryFile(join(this.directory.path, 'history.ndjson'), this.isStore);
     const onFailure = (failure: Failure) => this.whenFailed(failure);
     this.#flags = flags;
-    this.everybody = [...ports].map(([uid, portPairs]) => {
-      return new ChaosServer(uid, portPairs, directory, flags, onFailure);
+    this.everybody = [...cluster.addresses].map(([uid, { port }]) => {
+      return new ChaosServer(uid, [port, httpPorts.get(uid) ?? 0], cluster, flags, onFailure);
     });
   }
 
@@ -242,22 +234,18 @@ export class ChaosCluster {
     faults: NetworkFaults,
     random: Random,
   ): Promise<ChaosCluster> {
-    const ports = await freePortsFor(uids);
-    const httpPorts = await freePortsFor(uids);
-    const portPairs = [...ports].map(([uid, port]) => {
-      return [uid, [port, httpPorts.get(uid) ?? 0]] as const;
+    const cluster = await LocalCluster.create({
+      uids,
+      directory: mkdtempSync(join(tmpdir(), 'paxos-chaos-')),
+      spawn: (args) => spawnProgram('server.ts', args),
     });
-    const relay = await UdpRelay.open(ports, random);
-    const directory = new ClusterDirectory(mkdtempSync(join(tmpdir(), 'paxos-chaos-')));
-    mkdirSync(directory.stateDirectory, { mode: 0o700 });
+    mkdirSync(cluster.directory.stateDirectory, { mode: 0o700 });
+    // With --members, the chain gives all servers the same addresses, so none can point to a relay.
+    const relay = layerFlags.includes('--members')
+      ? await UdpRelay.open(new Map(), random)
+      : await cluster.openRelay(random);
     const flags = [...networkFaultFlags(faults), ...layerFlags];
-    // With --members, the chain gives all servers the same addresses, so none can point to the
-    // relay.
-    const isDirect = layerFlags.includes('--members');
-    for (const uid of uids) {
-      writeClusterFile(directory.clusterFileOf(uid), isDirect ? ports : relay.portsSeenBy(uid));
-    }
-    return new ChaosCluster(directory, relay, new Map(portPairs), flags);
+    return new ChaosCluster(cluster, relay, await freePortsFor(uids), flags);
   }
 
   /** The addresses at which clients find the servers. */
@@ -281,7 +269,8 @@ export class ChaosCluster {
     ];
     const flags = [...this.#flags.filter((flag) => flag !== '--members'), ...joinFlags];
     const onFailure = (failure: Failure) => this.whenFailed(failure);
-    return new ChaosServer(uid, [port, httpPort], this.directory, flags, onFailure, false);
+    this.#cluster.add(uid);
+    return new ChaosServer(uid, [port, httpPort], this.#cluster, flags, onFailure);
   }
 
   add(server: ChaosServer): void {
@@ -334,7 +323,7 @@ export class ChaosCluster {
 
   /** Kills all servers that are still running. Removes all files unless `keepFiles`. */
   clear(keepFiles: boolean): void {
-    for (const server of this.everybody) server.killNow();
+    this.#cluster.closeNow();
     // A killed server may be in the middle of writing.
     if (!keepFiles) removeTree(this.directory.path);
   }

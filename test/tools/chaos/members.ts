@@ -8,10 +8,11 @@ import type { Uid } from '../../../src/composable-paxos.ts';
 import { AsyncClient } from '../../../src/io/client/async-client.ts';
 import { ClientNetwork } from '../../../src/io/client/client-network.ts';
 import { NO_AUTHENTICATION } from '../../../src/io/udp/envelope.ts';
+import { waitUntil } from '../../../src/programs/cluster/local-cluster.ts';
 import type { Random } from '../../../src/simulator/world/random.ts';
 import type { Membership } from '../../../src/store/messages/members-link.ts';
 import type { AddressesByUid } from '../../../src/store/messages/messages.ts';
-import { type ChaosCluster, type ChaosServer, waitUntil } from './cluster.ts';
+import type { ChaosCluster, ChaosServer } from './cluster.ts';
 
 type ChangeKind = 'add' | 'remove' | 'replace';
 

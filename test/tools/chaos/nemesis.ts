@@ -4,9 +4,10 @@
  */
 import type { Uid } from '../../../src/composable-paxos.ts';
 import type { NetworkFaults } from '../../../src/io/udp/udp-messenger.ts';
+import { waitUntil } from '../../../src/programs/cluster/local-cluster.ts';
 import { type Direction, NO_NETWORK_FAULTS } from '../../../src/programs/cluster/udp-relay.ts';
 import { formatConnections } from '../../../src/simulator/schedules/nemesis.ts';
-import { type ChaosCluster, type ChaosServer, waitUntil } from './cluster.ts';
+import type { ChaosCluster, ChaosServer } from './cluster.ts';
 import type { PlannedFault, ProcessFaultKind } from './plan.ts';
 
 /** The counters of injected faults. */
@@ -62,8 +63,8 @@ const PROCESS_FAULTS: Readonly<Record<ProcessFaultKind, ProcessFault>> = {
     masterCounter: 'masters stopped',
   },
   pause: {
-    inject: (server) => server.pause(),
-    undo: (server) => server.resume(),
+    inject: (server) => server.process.pause(),
+    undo: (server) => server.process.resume(),
     counter: 'pauses',
     masterCounter: 'masters paused beyond their lease',
   },

@@ -1,30 +1,7 @@
-/** Lets the demo and the tests follow the traces of running servers and wait for events. */
 import { realpathSync, watch } from 'node:fs';
-import { TraceIterator } from '../../io/trace-files/trace.ts';
-import type { TraceEvent } from '../../trace/events.ts';
 
 /** The polling interval, needed because a file watcher may miss changes. */
 const POLL_INTERVAL_MS = 200;
-
-/** A reader of a growing trace. `read` returns all events written so far. */
-export class TraceReader {
-  readonly #trace: TraceIterator;
-  readonly #events: TraceEvent[] = [];
-
-  constructor(path: string) {
-    this.#trace = new TraceIterator(path, Date.now);
-  }
-
-  read(): readonly TraceEvent[] {
-    for (;;) {
-      const { value } = this.#trace.next();
-      if (value === undefined) break;
-      this.#events.push(value);
-    }
-    this.#trace.close();
-    return this.#events;
-  }
-}
 
 /**
  * A condition variable: `waitFor` checks its condition again on `notifyAll` or when a file changes.

@@ -4,8 +4,8 @@ import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { sep } from 'node:path';
 import { test } from 'node:test';
-import { ConditionWaiter } from '../../../src/programs/demo/trace-reader.ts';
-import { temporaryDirectory } from '../../support/processes.ts';
+import { ConditionWaiter } from './condition-waiter.ts';
+import { temporaryDirectory } from './processes.ts';
 
 test('ConditionWaiter.watch passes the canonical path of a directory to fs.watch', (t) => {
   const directory = temporaryDirectory(t);
