@@ -23,7 +23,7 @@ import type { Claim } from '../../layers/lost-disk/storage-ids.ts';
 import { type StorageMessage, Vouching } from '../../layers/lost-disk/vouching.ts';
 import { isInstanceMessage, type Message, type PeerMessage, type Reply } from '../../messages.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
-import { type ServerState, STATE_IS_MISSING, stateAfterDiskLoss } from '../../state.ts';
+import { type ServerState, stateAfterDiskLoss } from '../../state.ts';
 import { isClientMessage, isPeerMessage, validateClusterName } from '../../trace/all-datagrams.ts';
 import {
   type DiskLoss,
@@ -689,7 +689,7 @@ export class Machine {
   #load(disk: OpenDisk): unknown {
     this.#hasBegunLoad = true;
     for (const step of disk.beforeLoad()) this.#performStep(step);
-    if (this.disk.isLost) throw new DiskError(STATE_IS_MISSING);
+    if (this.disk.isLost) throw new DiskError('the state file is missing: all votes are lost');
     try {
       return disk.load();
     } catch (error) {

@@ -7,7 +7,6 @@
 import type { ProposalId, Uid } from '../../composable-paxos.ts';
 import type { Promised } from '../../messages.ts';
 import { isImplausibleReason, isLeaseOrVoteReason } from '../../reasons.ts';
-import { formatFailure } from '../event-text.ts';
 import type { EventOf, TraceEvent } from '../events.ts';
 import { hasNoText } from '../message-text.ts';
 import { answerText } from '../store-text.ts';
@@ -260,7 +259,7 @@ function captionOther(event: TraceEvent, turn: readonly TraceEvent[]): Caption |
     case 'crash':
       return alarm(`CRASH${describeCrashPoint(event)}: ${describeCrashLoss(event)}`);
     case 'fail':
-      return alarm(`FAILS: ${formatFailure(event.why)}`);
+      return alarm(`FAILS: ${event.why}`);
     case 'stop':
       return { ...plain('shuts down cleanly'), isStop: true };
     case 'reply':

@@ -43,7 +43,7 @@ function supervise(job: StoryJob): void {
     deadlineMs = cpuTimeMs() + job.maxCommandMs * (hasEnded ? AFTER_STORY_FACTOR : 1);
   });
   worker.on('error', (error: unknown) => {
-    const isOutOfMemory = String(error).includes('ERR_WORKER_OUT_OF_MEMORY');
+    const isOutOfMemory = Object(error).code === 'ERR_WORKER_OUT_OF_MEMORY';
     const why = isOutOfMemory ? `ran out of memory. ${LOOP_ADVICE}` : `failed: ${String(error)}`;
     report({ error: `${activity} ${why}` });
   });
