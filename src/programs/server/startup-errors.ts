@@ -58,7 +58,8 @@ export function explainUnusableState(
   if (error instanceof FatalStateError || file.isIntact) {
     return failure(
       why,
-      'The file is not damaged. Start the server with the flags, layers and release that wrote it.',
+      'To keep the data, which is not damaged, start the server with the flags, layers and ' +
+        'release that wrote it.',
     );
   }
   return failure(

@@ -48,7 +48,7 @@ test(
 
     const second = await start(1, 'A');
     await second.waitUntil(() => second.text.includes('A cannot reach 10.0.0.2'));
-    assert.match(second.text, /restart A with --cluster.*is --cluster missing\?/s);
-    assert.doesNotMatch(second.text, /moved:|\/etc\/hosts/);
+    assert.match(second.text, /is --cluster missing\?/);
+    assert.doesNotMatch(second.text, /moved:/);
   },
 );

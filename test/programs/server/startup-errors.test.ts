@@ -171,7 +171,7 @@ suite('The error of a server that cannot start from its saved state', () => {
     save(directory, { kept: { starts: 1 } });
     const failure = failureOf(directory, []);
     assert.match(failure?.message ?? '', /with the flags and layers that it had before$/);
-    assert.match(adviceOf(failure).join(), /^The file is not damaged.* flags, layers/);
+    assert.match(adviceOf(failure).join(), /^To keep the data, .* flags, layers/);
   });
 
   test('names no owner if a journal has no uid', (t) => {

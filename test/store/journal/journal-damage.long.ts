@@ -55,7 +55,7 @@ suite('A server with a journal', () => {
     const corrupt = await startAndGetError(cluster, 'A');
     assert.match(
       corrupt,
-      /A\.journal cannot be used: line 1 .*\nTo keep the data, undo .* --rejoin: /s,
+      /A\.journal cannot be used: line 1 .*\nTo keep the data, put .* --rejoin: /s,
     );
 
     copyFileSync(journalPath(cluster, 'B'), path);
