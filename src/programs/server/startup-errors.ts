@@ -19,7 +19,11 @@ import { WrongStorageError } from '../../layers/lost-disk/storage-ids.ts';
 import { MissingStateError } from '../../state.ts';
 import { printable } from '../../trace/printable.ts';
 import { FatalStateError, OtherClusterError } from '../../validation/cluster-check.ts';
-import { NewerVersionError, UpgradeNeededError } from '../../validation/format-version.ts';
+import {
+  NEWER_VERSION_MESSAGE,
+  NewerVersionError,
+  UpgradeNeededError,
+} from '../../validation/format-version.ts';
 import { UID } from '../../validation/shapes.ts';
 import {
   type AdviceOptions,
@@ -55,12 +59,15 @@ export function explainUnusableState(
       `To keep the data, list exactly the servers ${error.members} in ${origin} again.`,
     );
   }
-  if (error instanceof FatalStateError || file.isIntact) {
+  if (error instanceof FatalStateError) {
     return failure(
       why,
-      'To keep the data, which is not damaged, start the server with the flags, layers and ' +
-        'release that wrote it.',
+      'To keep the data, start the server with the flags and layers that it had before.',
     );
+  }
+  if (file.isIntact) {
+    const writer = `either an edit of the code has saved it, or ${NEWER_VERSION_MESSAGE}`;
+    return failure(`${why}; its checksum is valid, so ${writer}`);
   }
   return failure(
     why,

@@ -171,7 +171,7 @@ suite('The error of a server that cannot start from its saved state', () => {
     save(directory, { kept: { starts: 1 } });
     const failure = failureOf(directory, []);
     assert.match(failure?.message ?? '', /with the flags and layers that it had before$/);
-    assert.match(adviceOf(failure).join(), /^To keep the data, .* flags, layers/);
+    assert.match(adviceOf(failure).join(), /^To keep the data, .* flags and layers/);
   });
 
   test('names no owner if a journal has no uid', (t) => {
@@ -252,9 +252,8 @@ suite('The error of a server that cannot start from its saved state', () => {
       const directory = temporaryDirectory(t);
       save(directory, saved);
       const failure = failureOf(directory, []);
-      const text = [failure?.message, ...adviceOf(failure)].join();
-      assert.match(text, /newer version|release that wrote it/);
-      assert.doesNotMatch(text, HARMFUL);
+      assert.match(failure?.message ?? '', /newer version/);
+      assert.deepEqual(adviceOf(failure), []);
     }
   });
 
