@@ -23,7 +23,7 @@ import type { Claim } from '../../layers/lost-disk/storage-ids.ts';
 import { type StorageMessage, Vouching } from '../../layers/lost-disk/vouching.ts';
 import { isInstanceMessage, type Message, type PeerMessage, type Reply } from '../../messages.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
-import { type ServerState, STATE_IS_MISSING, stateAfterDiskLoss } from '../../state.ts';
+import { type ServerState, stateAfterDiskLoss } from '../../state.ts';
 import { isClientMessage, isPeerMessage, validateClusterName } from '../../trace/all-datagrams.ts';
 import {
   type DiskLoss,
@@ -144,8 +144,8 @@ export interface Answer {
 }
 
 export class Machine {
-  /** Called with a replica whose `start` has ended without reaching that of the base class. */
-  static onMissedStart: (replica: ReplicatedValue) => void = () => {};
+  /** Called if a replica's `start` has ended without reaching that of the base class. */
+  static onMissedStart = () => {};
 
   readonly uid: Uid;
   readonly clock: MachineClock;
@@ -238,7 +238,7 @@ export class Machine {
         replica.start();
       } finally {
         // Also after a throw: a missing `super.start()` may be the cause.
-        if (!this.#hasBegunLoad) Machine.onMissedStart(replica);
+        if (!this.#hasBegunLoad) Machine.onMissedStart();
       }
       this.#vouching?.start();
       // Broken on purpose: the server takes every peer's word for granted.
@@ -689,7 +689,7 @@ export class Machine {
   #load(disk: OpenDisk): unknown {
     this.#hasBegunLoad = true;
     for (const step of disk.beforeLoad()) this.#performStep(step);
-    if (this.disk.isLost) throw new DiskError(STATE_IS_MISSING);
+    if (this.disk.isLost) throw new DiskError('the state file is missing: all votes are lost');
     try {
       return disk.load();
     } catch (error) {
