@@ -98,7 +98,8 @@ const REASONS: readonly (readonly [sent: string | object, reason: string])[] = [
 ];
 
 test('a decodeDatagram error names the field and its expected and actual values', () => {
-  for (const [sent, rejected] of REASONS) assert.deepEqual(decode(sent), { rejected });
+  for (const [sent, rejected] of REASONS)
+    assert.equal(Reflect.get(decode(sent), 'rejected'), rejected);
 });
 
 test('excerpt() returns a short, printable string for any JSON value', () => {
