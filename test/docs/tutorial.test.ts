@@ -36,6 +36,31 @@ test('each chapter before "Build it" ends with a link to the next one', () => {
   }
 });
 
+/** Returns the page that the first link of `text` opens, or null if `text` has no link. */
+function firstLinkOf(text: string, page: string): string | null {
+  const link = /link:([^#[]+)|<</.exec(text);
+  if (link === null) return null;
+  return link[1] === undefined ? page : posix.join(posix.dirname(page), link[1]);
+}
+
+for (const [label, route] of [
+  ['One hour', 'One-hour'],
+  ['I know Raft', 'Raft'],
+  ['I teach', 'Teaching'],
+]) {
+  test(`the route "${label}" leads from the README through each stop to its end`, () => {
+    let page = 'README.adoc';
+    let note = readBookFile(page).split(`* *${label}:*`)[1] ?? '';
+    for (let stop = 1, stops = 1; stop <= stops; stop += 1) {
+      page = firstLinkOf(note, page) ?? assert.fail(`${page} has no link to stop ${stop}`);
+      const pattern = new RegExp(`^\\*${route} route, stop ${stop} of (\\d):(?:.+\\n)+`, 'm');
+      const found = pattern.exec(readBookFile(page)) ?? assert.fail(`${page} is not stop ${stop}`);
+      [note, stops] = [found[0], Number(found[1])];
+    }
+    assert.match(note, /the end of the route.*link:/s);
+  });
+}
+
 const [requiredTable = ''] = readBookFile('README.adoc').split('.Part I: optional chapters');
 const REQUIRED = READING_ORDER.filter((path) => requiredTable.includes(`| link:${path}[`));
 
