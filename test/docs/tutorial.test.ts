@@ -61,6 +61,21 @@ for (const [label, route] of [
   });
 }
 
+/** Terms that the route explains without the usual italics, or uses in their everyday sense. */
+const PLAIN_TERMS = ['five rules', 'lead', 'promise', 'agreement', 'story', 'turn', 'node'];
+
+test('the one-hour route uses no term that the glossary teaches off the route', () => {
+  const stops = READING_ORDER.filter((path) => readBookFile(path).includes('*One-hour route'));
+  const read = stops.map((path) => readBookFile(path).split('[.route]')[0] ?? '').join('\n');
+  const prose = stripListings(read).replaceAll(/link:\S+?\[|^(?:<picture|ifn?def::).*/gm, '');
+  const terms = readBookFile('src/docs/glossary.adoc').match(/(?<=^\| link:\S+?\[)[^\]]+/gm) ?? [];
+  const untaught = terms.filter((term) => {
+    const isDefined = PLAIN_TERMS.includes(term) || new RegExp(`_${term}s?_`, 'i').test(prose);
+    return !isDefined && new RegExp(`\\b${term}s?\\b`, 'i').test(prose);
+  });
+  assert.deepEqual(untaught, []);
+});
+
 const [requiredTable = ''] = readBookFile('README.adoc').split('.Part I: optional chapters');
 const REQUIRED = READING_ORDER.filter((path) => requiredTable.includes(`| link:${path}[`));
 
