@@ -10,10 +10,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import {
   BREAK_IT_LISTINGS,
   CHAPTERS,
+  CONTENTS,
   LISTINGS,
   OWN_CHANGE_LISTINGS,
   parseSteps,
-  readBookFile,
   type Step,
 } from '../support/book.ts';
 import { ShellSession, WITH_LONG_TIMEOUT, WITHOUT_TSX } from '../support/shell-session.ts';
@@ -81,10 +81,10 @@ const SPEEDUPS: readonly (readonly [RegExp, string])[] = [
 const SELF_CONTAINED =
   /^npm run (?:explore|simulate|chaos|lost-master|compare-strategies)\b|^node .* --test /;
 
-/** The pages in the README's tables of chapters, except the reference, whose pages stand alone. */
-const READING_ORDER = [...readBookFile('README.adoc').matchAll(/^\| link:(\S+\.adoc)\[/gm)]
-  .map(([, page = '']) => page)
-  .filter((page) => posix.dirname(page) !== 'src/docs');
+/** The pages in the tables of contents, except the reference, whose pages stand alone. */
+const READING_ORDER = CONTENTS.map(({ path }) => path).filter(
+  (page) => posix.dirname(page) !== 'src/docs',
+);
 
 const start = (uids: string) => [...uids].map((uid) => `node --import tsx server.ts ${uid}`);
 const client = (rest: string) => `node --import tsx client.ts ${rest}`;

@@ -77,7 +77,8 @@ test('the commands page lists the exit codes that the code defines', () => {
 });
 
 test('the commands page lists exactly the scripts of package.json', () => {
-  const documented = firstColumn(readTable(COMMANDS, 'programs'));
+  const tables = ['programs', 'more-programs', 'scripts'];
+  const documented = tables.flatMap((anchor) => firstColumn(readTable(COMMANDS, anchor)));
   assert.deepEqual(documented.toSorted(), Object.keys(SCRIPTS).toSorted());
 });
 

@@ -1,4 +1,4 @@
-/** The tutorial is one path: the README lists its chapters in order, and each leads to the next. */
+/** The tutorial is one path: the contents list its chapters in order, and each leads to the next. */
 import assert from 'node:assert/strict';
 import { posix } from 'node:path';
 import { test } from 'node:test';
@@ -6,6 +6,7 @@ import { STAGES } from '../../src/learn/conformance/stages.ts';
 import { formatNextSteps, PACKAGE_DIRECTORY } from '../../src/programs/conform/report.ts';
 import {
   CHAPTERS,
+  CONTENTS,
   LISTINGS,
   parseListingCommands,
   readBookFile,
@@ -14,15 +15,19 @@ import {
 
 const TUTORIAL = 'src/docs/tutorial';
 const FURTHER_READING = `${TUTORIAL}/questions.adoc`;
-const ROWS = [...readBookFile('README.adoc').matchAll(/^\| link:(\S+)\[([0-9]+)\. (.+?)\]/gm)];
-const READING_ORDER = ROWS.map(([, path = '']) => path);
+const ROWS = CONTENTS.filter(({ title }) => /^\d+\. /.test(title));
+const READING_ORDER = ROWS.map(({ path }) => path);
 
-test('the README numbers every chapter of the tutorial, and gives it its own title', () => {
+test('the contents number every chapter of the tutorial, and give it its own title', () => {
   const files = CHAPTERS.filter((path) => posix.dirname(path) === TUTORIAL);
   assert.deepEqual([...READING_ORDER, FURTHER_READING].toSorted(), files);
-  for (const [index, [, path = '', number, title]] of ROWS.entries()) {
-    assert.equal(Number(number), index + 1, path);
-    assert.equal(readBookFile(path).split('\n')[0], `= ${title}`);
+  for (const [index, { path, title }] of ROWS.entries()) {
+    assert.equal(
+      title,
+      readBookFile(path)
+        .split('\n')[0]
+        ?.replace('=', `${index + 1}.`),
+    );
   }
 });
 

@@ -5,7 +5,7 @@
 import { isPage, isStory, type ProjectFiles } from './project-files.ts';
 import { textOf } from './render/html.ts';
 import { type LayoutOptions, renderLayout } from './render/layout.ts';
-import { README, readNavigation } from './render/navigation.ts';
+import { type Chapter, CONTENTS, README, readNavigation } from './render/navigation.ts';
 import { hasAnchor, type RenderedPage, renderPage } from './render/render-page.ts';
 import { indexPage, indexSource } from './render/search-index.ts';
 import { renderSourceList, SOURCE_PAGE_TITLE } from './render/source-page.ts';
@@ -52,6 +52,12 @@ export class Site {
     return pages;
   }
 
+  /** Returns every page once, in reading order. */
+  async navigation(): Promise<Chapter[]> {
+    const contents = this.#files.has(CONTENTS) ? await this.page(CONTENTS) : null;
+    return readNavigation(await this.page(README), contents, this.#files);
+  }
+
   async pageHtml(path: string): Promise<string> {
     const { title, html, document, context } = await this.page(path);
     const sections = document.getSections().map((section) => {
@@ -82,7 +88,7 @@ export class Site {
 
   async searchIndex(): Promise<SearchEntry[]> {
     const entries = [];
-    for (const chapter of readNavigation(await this.page(README), this.#files)) {
+    for (const chapter of await this.navigation()) {
       entries.push(...(await indexPage(await this.page(chapter.path), chapter)));
     }
     const sources = await this.listSources();
@@ -108,7 +114,7 @@ export class Site {
     page: Omit<LayoutOptions, 'bookTitle' | 'navigation' | 'version'>,
   ): Promise<string> {
     const readme = await this.page(README);
-    const navigation = readNavigation(readme, this.#files);
+    const navigation = await this.navigation();
     return renderLayout({ ...page, bookTitle: readme.title, navigation, version: this.#version });
   }
 }

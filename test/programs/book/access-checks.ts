@@ -136,7 +136,7 @@ export function testKeyboard(open: Open, fileUrl: UrlOf): void {
   test('the list of chapters closes when the focus leaves it', async (t) => {
     const page = await open(t, fileUrl(SAMPLE_PAGE), { width: 390, height: 844 });
     await page.press('#book-menu', 'Enter');
-    await page.locator('#book-navigation a').last().press('Tab');
+    await page.locator('#book-navigation summary').last().press('Tab');
     assert.equal(await page.isVisible('#book-navigation'), false);
   });
 

@@ -18,7 +18,6 @@ import { writeOutputDirectory } from '../../../src/programs/book/output-director
 import { SearchIndex } from '../../../src/programs/book/page/search.ts';
 import { ProjectFiles } from '../../../src/programs/book/project-files.ts';
 import { locateQuotation } from '../../../src/programs/book/quotation.ts';
-import { readNavigation } from '../../../src/programs/book/render/navigation.ts';
 import { createBookHandler } from '../../../src/programs/book/serve.ts';
 import { Site } from '../../../src/programs/book/site.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
@@ -58,18 +57,31 @@ function createProject(t: TestContext, overrides: Record<string, string> = {}): 
 
 const siteOf = (root: string) => new Site(new ProjectFiles(root), null);
 
-test("the book's navigation lists pages in README order, then unlisted pages", async (t) => {
-  const files = new ProjectFiles(createProject(t, { 'src/docs/extra.adoc': '= Extra\n' }));
-  const chapters = readNavigation(await new Site(files, null).page('README.adoc'), files);
+const CONTENTS = {
+  'src/docs/contents.adoc': '= Contents\n\n.Part II: More\n|===\n| link:two.adoc[2. Two]\n|===\n',
+  'src/docs/two.adoc': '= Two\n',
+};
+
+test("the navigation has the README's pages, those of Contents, then the rest", async (t) => {
+  const chapters = await siteOf(createProject(t, CONTENTS)).navigation();
   assert.deepEqual(
     chapters.map(({ group, part, title, path }) => [group, part, title, path]),
     [
       ['', null, 'Introduction', 'README.adoc'],
       ['Part I: Paxos', 'I', '1. Read it', 'src/README.adoc'],
       ['Reference', null, 'Contributing', '.github/CONTRIBUTING.adoc'],
-      ['More pages', null, 'Extra', 'src/docs/extra.adoc'],
+      ['Part II: More', 'II', '2. Two', 'src/docs/two.adoc'],
+      ['More pages', null, 'Contents', 'src/docs/contents.adoc'],
     ],
   );
+});
+
+test('the sidebar unfolds only part I and the group of the current page', async (t) => {
+  const site = siteOf(createProject(t, CONTENTS));
+  const openGroupsOn = async (path: string) =>
+    (await site.pageHtml(path)).match(/(?<=<details open><summary[^>]*>)[^<]+/g);
+  assert.deepEqual(await openGroupsOn('README.adoc'), ['Part I: Paxos']);
+  assert.deepEqual(await openGroupsOn('src/docs/two.adoc'), ['Part I: Paxos', 'Part II: More']);
 });
 
 test('Site rewrites hyperlinks for the website, so .github/ becomes github/', async (t) => {

@@ -8,7 +8,7 @@ import { LESSON_FOLLOW_UPS, lessonSlug } from '../../../src/learn/playground/les
 import { RULE_NAMES } from '../../../src/learn/textbook/live/rules.ts';
 import { MOMENTS, withoutRule } from '../../../src/learn/textbook/live/scripts.ts';
 import { findBug } from '../../../src/simulator/bugs/all.ts';
-import { PROSE, readBookFile } from '../../support/book.ts';
+import { CONTENTS, PROSE, readBookFile } from '../../support/book.ts';
 import { STORY_NAMES } from '../../support/diagram-inputs.ts';
 import { projectUrl } from '../../support/project.ts';
 
@@ -49,8 +49,8 @@ function readPlace(kind: string, name: string): string {
 }
 
 test('a lesson or goal assumes no other lesson, and no term that the book has not reached', () => {
-  const chapters = readBookFile('README.adoc').match(/(?<=^\| link:)src\/docs\/tutorial\/[^[]+/gm);
-  const book = (chapters ?? []).map(readBookFile).join('\n');
+  const chapters = CONTENTS.filter(({ path }) => path.startsWith('src/docs/tutorial/'));
+  const book = chapters.map(({ path }) => readBookFile(path)).join('\n');
   const entries = readBookFile('src/docs/glossary.adoc').match(/(?<=^\| link:\S+?\[)[^\]]+/gm);
   const terms = (entries ?? []).flatMap((entry) => entry.split(', '));
   const links = [...book.matchAll(/#(lesson|exercise|goal)=([\w-]+)/g)];

@@ -102,6 +102,7 @@ function renderHeader(root: string, { navigation, path, bookTitle }: LayoutOptio
 </header>`;
 }
 
+/** Renders the sidebar. A group outside part I is folded, unless the page belongs to it. */
 function renderNavigation(root: string, { navigation, path, sections }: LayoutOptions): string {
   const sectionItems = sections.map(({ id, title }) => {
     return `<li><a href="#${escapeHtml(id)}">${escapeHtml(title)}</a></li>`;
@@ -117,9 +118,12 @@ function renderNavigation(root: string, { navigation, path, sections }: LayoutOp
   };
   const chapters = [...navigation, SOURCE_LIST];
   const groups = [...new Set(chapters.map(({ group }) => group))].map((group) => {
-    const heading = group === '' ? '' : `<p class="group">${escapeHtml(group)}</p>`;
-    const items = chapters.filter((chapter) => chapter.group === group).map(renderItem);
-    return `<div>${heading}<ul>${items.join('\n')}</ul></div>`;
+    const members = chapters.filter((chapter) => chapter.group === group);
+    const list = `<ul>${members.map(renderItem).join('\n')}</ul>`;
+    if (group === '') return `<div>${list}</div>`;
+    const isOpen = members.some((chapter) => chapter.part === 'I' || chapter.path === path);
+    const heading = `<summary class="group">${escapeHtml(group)}</summary>`;
+    return `<details${isOpen ? ' open' : ''}>${heading}${list}</details>`;
   });
   return `<nav id="book-navigation" aria-label="Chapters">\n${groups.join('\n')}\n</nav>`;
 }

@@ -1,10 +1,14 @@
-/** Reads the site's navigation from the tables in the `[#chapters]` section of the README. */
+/**
+ * Reads the site's navigation from the tables in the `[#chapters]` section of the README, and from
+ * those of the page of contents.
+ */
 import type { AbstractBlock } from '@asciidoctor/core';
 import { isPage, type ProjectFiles } from '../project-files.ts';
 import { textOf } from './html.ts';
 import type { RenderedPage } from './render-page.ts';
 
 export const README = 'README.adoc';
+export const CONTENTS = 'src/docs/contents.adoc';
 
 const DOCUMENT_TITLE = /^= (.+)/m;
 /** Captures the file that an AsciiDoc link points to. */
@@ -15,9 +19,9 @@ const OPTIONAL_TITLE = /\boptional\b/i;
 
 export interface Chapter {
   readonly path: string;
-  /** The title as the README lists it. In the tutorial, it begins with the chapter's number. */
+  /** The title as its table lists it. In the tutorial, it begins with the chapter's number. */
   readonly title: string;
-  /** The title of the chapter's table in the README, or '' if it has none. */
+  /** The title of the chapter's table, or '' if it has none. */
   readonly group: string;
   /** The Roman numeral of the tutorial's part, or null outside the tutorial. */
   readonly part: string | null;
@@ -45,17 +49,24 @@ export function bodyRowsOf(table: AbstractBlock): readonly (readonly TableCell[]
  * Returns every page once, in reading order. If no table lists the README, it comes first. Other
  * pages that no table lists come last.
  */
-export function readNavigation(readme: RenderedPage, files: ProjectFiles): Chapter[] {
+export function readNavigation(
+  readme: RenderedPage,
+  contents: RenderedPage | null,
+  files: ProjectFiles,
+): Chapter[] {
   const unlisted = new Set(files.paths.filter(isPage));
-  const [section] = readme.document.findBy({ id: 'chapters' });
-  const listed = (section?.findBy({ context: 'table' }) ?? []).flatMap((table) => {
-    return bodyRowsOf(table).flatMap(([cell]) => {
-      const [, target] = LINK_TARGET.exec(cell?.source() ?? '') ?? [];
-      const path = readme.context.resolve(target ?? '');
-      if (!unlisted.delete(path)) return [];
-      return [createChapter(path, textOf(cell?.text ?? path), textOf(table.title ?? ''))];
+  const readTables = ({ context }: RenderedPage, block: AbstractBlock | undefined) => {
+    return (block?.findBy({ context: 'table' }) ?? []).flatMap((table) => {
+      return bodyRowsOf(table).flatMap(([cell]) => {
+        const [, target] = LINK_TARGET.exec(cell?.source() ?? '') ?? [];
+        const path = context.resolve(target ?? '');
+        if (!unlisted.delete(path)) return [];
+        return [createChapter(path, textOf(cell?.text ?? path), textOf(table.title ?? ''))];
+      });
     });
-  });
+  };
+  const listed = readTables(readme, readme.document.findBy({ id: 'chapters' })[0]);
+  if (contents !== null) listed.push(...readTables(contents, contents.document));
   const start = unlisted.delete(README) ? [createChapter(README, 'Introduction', '')] : [];
   const rest = [...unlisted].map((path) => {
     const title = DOCUMENT_TITLE.exec(files.readText(path))?.[1] ?? path;
