@@ -65,12 +65,12 @@ const OPTION_ADVICE: Readonly<Record<SettingProblem, readonly [NodeErrorCode, st
 
 const RECOVERY_ADVICE =
   'If most nodes have lost their files, stop all nodes, and see ' +
-  '"Back up and recover" in src/docs/library-recovery.adoc';
+  '"Back up and recover nodes" in src/docs/recovery.adoc';
 
 const SPLIT_BRAIN_WARNING =
   'If it has voted with these files, there may be a split brain, and the following steps ' +
   'would then lose answered commands. First see "If the nodes have different states" in ' +
-  'src/docs/library-recovery.adoc';
+  'src/docs/recovery.adoc';
 
 /**
  * Returns `error` as a `NodeError`. If a setting is the remedy, that decides the code and the

@@ -221,7 +221,7 @@ export const NO_QUORUM = 'these states are not a quorum';
 const STATES_DIFFER =
   'the saved states of the same instance differ between servers. Only one of these histories is ' +
   'kept, and the confirmed writes of the other are missing: to compare and choose, see ' +
-  '"Keep one history" in src/docs/split-brain.adoc';
+  '"Keep one history" in src/docs/recovery.adoc';
 
 /** Throws unless all saved states belong to a cluster with the same initial members. */
 export function checkOneCluster(states: readonly unknown[]): void {

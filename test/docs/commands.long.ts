@@ -125,7 +125,7 @@ const TYPING_TIMES_MS: Readonly<Record<string, Readonly<Record<string, number>>>
 /** Returns the commands of a page that this test types. */
 function stepsOf(page: string): readonly Step[] {
   // `three-machines.long.ts` types these pages.
-  if (['src/docs/operations.adoc', 'src/docs/split-brain.adoc'].includes(page)) return [];
+  if (['src/docs/operations.adoc', 'src/docs/recovery.adoc'].includes(page)) return [];
   // `broken-by-hand.long.ts` and `own-change.long.ts` cover the listings that need an edit.
   const needEdit = [...BREAK_IT_LISTINGS, ...OWN_CHANGE_LISTINGS];
   const listings = LISTINGS.filter(

@@ -5,13 +5,7 @@ import { join, posix } from 'node:path';
 import { test } from 'node:test';
 import '../../src/trace/all-modes.ts';
 import { CHAIN_EXTENSIONS } from '../../src/chain.ts';
-import {
-  Failure,
-  RECOVERY_GUIDE,
-  SPLIT_BRAIN_GUIDE,
-  TROUBLESHOOTING_GUIDE,
-  UsageError,
-} from '../../src/io/cli/failure.ts';
+import { Failure, RECOVERY_GUIDE, UsageError } from '../../src/io/cli/failure.ts';
 import { listFiles } from '../../src/io/cli/list-files.ts';
 import { parseStateFile } from '../../src/io/disk/json-state-file.ts';
 import { readServerState, stateAfterDiskLoss } from '../../src/state.ts';
@@ -109,17 +103,12 @@ test('the state file page lists every field of a state', () => {
 const headingsOf = (page: string): string[] => readBookFile(page).match(/(?<=^=+ ).+/gm) ?? [];
 
 test('each section that an error message quotes is a heading of its page', () => {
-  const pages: Record<string, string> = {
-    RECOVERY_GUIDE,
-    SPLIT_BRAIN_GUIDE,
-    TROUBLESHOOTING_GUIDE,
-  };
   const source = listFiles(join(PROJECT, 'src'), '.ts', { recursive: true })
     .map((name) => readBookFile(`src/${name}`))
     .join('\n');
-  const quotes = [...source.matchAll(/"([^"\n]+)" in (?:\$\{(\w+_GUIDE)\}|(src\S+\.adoc))/g)];
+  const quotes = [...source.matchAll(/"([^"\n]+)" in (?:\$\{RECOVERY_GUIDE\}|(src\S+\.adoc))/g)];
   assert.notEqual(quotes.length, 0);
-  for (const [quote, title = '', constant = '', path] of quotes) {
-    assert.ok(headingsOf(path ?? pages[constant] ?? '').includes(title), quote);
+  for (const [quote, title = '', path = RECOVERY_GUIDE] of quotes) {
+    assert.ok(headingsOf(path).includes(title), quote);
   }
 });

@@ -1,5 +1,5 @@
 /**
- * Follows Operations and Split brain on imitated machines. The paragraph before a listing says
+ * Follows Operations and Recovery on imitated machines. The paragraph before a listing says
  * where to type it:
  *
  * - "on machine 1", "on every machine" or "on each server's machine": all its commands;
@@ -22,7 +22,7 @@ import {
   WITHOUT_TSX,
 } from './shell-session.ts';
 
-export const MANUAL = ['operations', 'split-brain']
+export const MANUAL = ['operations', 'recovery']
   .map((page) => readBookFile(`src/docs/${page}.adoc`))
   .join('\n');
 const CHAPTER_1 = 'src/docs/tutorial/three-servers.adoc';

@@ -7,12 +7,8 @@ import { isError } from '../../validation/built-ins.ts';
 import { FatalStateError } from '../../validation/cluster-check.ts';
 import { printAdvice } from './advice.ts';
 
-/** The documentation page on recovering from a lost disk, machine or quorum. */
-export const RECOVERY_GUIDE = 'src/docs/operations.adoc';
-/** The documentation page that explains error messages. */
-export const TROUBLESHOOTING_GUIDE = 'src/docs/troubleshooting.adoc';
-/** The documentation page on recovering a cluster whose servers have two different histories. */
-export const SPLIT_BRAIN_GUIDE = 'src/docs/split-brain.adoc';
+/** The documentation page on recovering from lost or changed files, and from a split brain. */
+export const RECOVERY_GUIDE = 'src/docs/recovery.adoc';
 
 /**
  * A problem whose remedy is a setting. The code that finds it cannot name that setting, which is a

@@ -10,7 +10,7 @@
 import type * as nodeFs from 'node:fs';
 import { constants } from 'node:fs';
 import { basename } from 'node:path';
-import { errorCodeOf, Failure, TROUBLESHOOTING_GUIDE } from '../cli/failure.ts';
+import { errorCodeOf, Failure, RECOVERY_GUIDE } from '../cli/failure.ts';
 
 /** A check is skipped if a substitute for `node:fs` lacks the optional function that it needs. */
 type Reader = Pick<typeof nodeFs, 'openSync' | 'closeSync' | 'fstatSync'> &
@@ -37,7 +37,7 @@ export class ConflictError extends Failure {
       `another program changed ${path} while it was in use. The state that this server had ` +
         `saved is in ${path}.conflict. To go on with that state, rename it to ${basename(path)}. ` +
         'But if the server has run twice, first see "Files removed or replaced under a running ' +
-        `server" in ${TROUBLESHOOTING_GUIDE}`,
+        `server" in ${RECOVERY_GUIDE}`,
     );
   }
 }

@@ -22,7 +22,7 @@ const REMEMBERED_INSTANCES = 10_000;
 /** A majority proves nothing here: the node that differs may be the one with the better state. */
 export const ADVICE_FOR_TWO_STATES =
   'Each side may have answered commands that the other lacks, so stop all nodes, move no files, ' +
-  'and see "If the nodes have different states" in src/docs/library-recovery.adoc';
+  'and see "If the nodes have different states" in src/docs/recovery.adoc';
 
 /** Compares digests with peers. The `sync_request` message carries them. */
 export function DigestComparison<TBase extends Constructor<UserMachine>>(Base: TBase) {

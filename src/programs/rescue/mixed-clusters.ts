@@ -5,7 +5,7 @@
 import { dirname } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Uid } from '../../composable-paxos.ts';
-import { Failure, SPLIT_BRAIN_GUIDE } from '../../io/cli/failure.ts';
+import { Failure, RECOVERY_GUIDE } from '../../io/cli/failure.ts';
 import { PLACEHOLDER_ID } from '../../io/disk/earlier-id-files.ts';
 import { readIdRecord } from '../../io/disk/storage-id-file.ts';
 import type { IdRecord, StorageId } from '../../layers/lost-disk/id-record.ts';
@@ -33,7 +33,7 @@ export function refuseMixedClusters(saved: readonly SavedState[]): void {
     throw new Failure(
       `${a.path} and ${b.path} are states of different clusters with the same names: ` +
         'leave out any backup from before a reset. If there was no reset, servers have run ' +
-        `without their files: see "Resolve a split brain" in ${SPLIT_BRAIN_GUIDE}`,
+        `without their files: see "Resolve a split brain" in ${RECOVERY_GUIDE}`,
     );
   }
 }

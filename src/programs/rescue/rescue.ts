@@ -56,7 +56,7 @@ To export the keys, and to import them into another cluster:
 const ADVICE_FOR_NODES =
   'it belongs to a node of startNode, and only your state machine can replay it. Keep the files. ' +
   'Start that node alone in your program, call readStale(), and begin a new cluster with that ' +
-  'state as its initial: see "Back up and recover" in src/docs/library-recovery.adoc';
+  'state as its initial: see "Back up and recover nodes" in src/docs/recovery.adoc';
 
 const KEYS_IN_DOUBT =
   'the disks do not show which writes of these keys were confirmed, so their values are a guess. ' +

@@ -4,7 +4,7 @@
  */
 import { readdirSync } from 'node:fs';
 import { quorumOf } from '../../composable-paxos.ts';
-import { RECOVERY_GUIDE, SPLIT_BRAIN_GUIDE, TROUBLESHOOTING_GUIDE } from '../../io/cli/failure.ts';
+import { RECOVERY_GUIDE } from '../../io/cli/failure.ts';
 import { shellQuote } from '../../io/cli/invocation.ts';
 import { isLoopback } from '../../io/cluster.ts';
 import { type ExtensionFlags, hasFiles } from '../../io/disk/extension-files.ts';
@@ -22,10 +22,10 @@ export const SECTION = {
   lostQuorum: `"Recover from a lost quorum" in ${RECOVERY_GUIDE}`,
   exportKeys: `"Export and import keys" in ${RECOVERY_GUIDE}`,
   reset: `"Reset a cluster" in ${RECOVERY_GUIDE}`,
-  missingFile: `"A missing file" in ${TROUBLESHOOTING_GUIDE}`,
-  splitBrain: `"Resolve a split brain" in ${SPLIT_BRAIN_GUIDE}`,
-  oldCopy: `"A server has run from an old copy of its state" in ${SPLIT_BRAIN_GUIDE}`,
-  stateDiffers: `"A server's state differs from the others" in ${SPLIT_BRAIN_GUIDE}`,
+  missingFile: `"A missing file" in ${RECOVERY_GUIDE}`,
+  splitBrain: `"Resolve a split brain" in ${RECOVERY_GUIDE}`,
+  oldCopy: `"A server has run from an old copy of its state" in ${RECOVERY_GUIDE}`,
+  stateDiffers: `"A server's state differs from the others" in ${RECOVERY_GUIDE}`,
 } as const;
 
 /** Matches the name of a file that a server has written, such as `A.json`. */

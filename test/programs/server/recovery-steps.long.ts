@@ -1,4 +1,4 @@
-/** Follows the recovery steps of Troubleshooting and Operations, and checks the data. */
+/** Follows the steps of Recovery, and checks the data. */
 import assert from 'node:assert/strict';
 import { copyFileSync, renameSync, unlinkSync } from 'node:fs';
 import { join } from 'node:path';
