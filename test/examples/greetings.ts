@@ -4,14 +4,17 @@ import { isPositiveInteger, isValue } from '../../src/fields.ts';
 import { MESSAGE_SCHEMAS, type MessagesOf, type PeerMessage } from '../../src/messages.ts';
 import type { Constructor, ReplicatedValue } from '../../src/replicated-value.ts';
 
-const SCHEMAS = { greeting: { instanceNumber: isPositiveInteger, text: isValue } };
-// Tell the compiler of the message, and then the code that validates datagrams.
+const SCHEMAS = {
+  greeting: { instanceNumber: isPositiveInteger, text: isValue },
+  welcome: { instanceNumber: isPositiveInteger },
+};
+// Tell the compiler of the messages, and then the code that validates datagrams.
 declare module '../../src/messages.ts' {
   interface PeerMessages extends MessagesOf<typeof SCHEMAS> {}
 }
 Object.assign(MESSAGE_SCHEMAS.peer, SCHEMAS);
 
-/** Greets the other servers at each start. Needs no other layer. */
+/** Greets the other servers at each start, and answers their greetings. Needs no other layer. */
 export function Greetings<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
   return class Greetings extends Base implements ReplicatedValue {
     override start(): void {
@@ -21,7 +24,12 @@ export function Greetings<TBase extends Constructor<ReplicatedValue>>(Base: TBas
     }
 
     override receive(from: Uid, message: PeerMessage): void {
-      if (message.type !== 'greeting') super.receive(from, message);
+      if (message.type === 'greeting') {
+        const { instanceNumber } = this;
+        this.environment.messenger.send([from], { type: 'welcome', instanceNumber });
+      } else if (message.type !== 'welcome') {
+        super.receive(from, message);
+      }
     }
   };
 }
