@@ -63,9 +63,9 @@ export interface NodeOptions<State, Command, Result> {
   readonly join?: boolean | undefined;
   /** A node that has lost its files does not stop, but catches up and votes once it is safe. */
   readonly rejoin?: boolean | undefined;
-  /** Your word that this node has never voted: it waits for a quorum, and not for all nodes. */
+  /** Set this only if the node has never voted. It then waits for a quorum, not for all nodes. */
   readonly newCluster?: boolean | undefined;
-  /** Your word that this node's files are the latest: a copy waits only for a quorum. */
+  /** Set this only if the node's copied files are its latest. It then waits only for a quorum. */
   readonly moved?: boolean | undefined;
   /** Lets the node start where the system cannot lock its files. You must lock them yourself. */
   readonly externalLock?: boolean | undefined;
