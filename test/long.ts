@@ -1,4 +1,4 @@
-/** Entry point of `npm run test:long`: runs the `*.long.ts` files, and the whole of each sweep. */
+/** Entry point of `npm run test:long`. `NEW_SEEDS=1` makes it the weekly run, which has all files. */
 
 import { runProgram } from '../src/io/cli/program.ts';
 import { hasNewSeeds } from './support/seeds.ts';
@@ -6,17 +6,15 @@ import { LONG_TEST_TIMEOUT_MS, TEST_TIMEOUT_MS } from './support/timeouts.ts';
 import { runTests } from './tools/runner/run-tests.ts';
 import { parseTestArguments } from './tools/select-tests.ts';
 import { bundlePath, transpile } from './tools/transpile.ts';
+import { isWeekly } from './tools/weekly.ts';
 
 /** These take longest. They start first, so that no core is idle while the last of them ends. */
-const FIRST =
-  /\/(?:site|simulation|injected-bugs|progress|own-change|package|commands|chaos)\.long/;
-/** These sweeps run only in the weekly workflow, or if the command line names them. */
-const WEEKLY = /\/(?:bench|outage|chaos|mutants|type-check-alone)\.long/;
+const FIRST = /\/(?:site|simulation|injected-bugs|own-change|commands|vouching|kills|chaos)\.long/;
 
 await runProgram(async (args) => {
   const selection = parseTestArguments('.long.ts', args);
   const files = selection.files
-    .filter((file) => hasNewSeeds || selection.isNamed || !WEEKLY.test(file))
+    .filter((file) => hasNewSeeds || selection.isNamed || !isWeekly(file))
     .toSorted((a, b) => Number(FIRST.test(b)) - Number(FIRST.test(a)));
   const bundles = await transpile(files, { isLong: true });
   await runTests(

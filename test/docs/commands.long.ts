@@ -16,6 +16,7 @@ import {
   parseSteps,
   type Step,
 } from '../support/book.ts';
+import { weeklyTest } from '../support/seeds.ts';
 import { ShellSession, WITH_LONG_TIMEOUT, WITHOUT_TSX } from '../support/shell-session.ts';
 
 const CONTAINER_FLAGS = '--cluster /cluster.json --key-file /run/secrets/paxos.key';
@@ -180,8 +181,9 @@ suite('The commands in the book print what their page shows', { concurrency: 3 }
     const steps = stepsOf(page).filter((step) => {
       return isSelfContained(step) || !READING_ORDER.includes(page);
     });
+    const declare = READING_ORDER.includes(page) ? test : weeklyTest;
     if (steps.length > 0)
-      test(`on ${page}`, async (t) => runSteps(await ShellSession.create(t), page, steps));
+      declare(`on ${page}`, async (t) => runSteps(await ShellSession.create(t), page, steps));
   }
 });
 

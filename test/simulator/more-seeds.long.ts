@@ -7,12 +7,12 @@ import { run } from '../../src/simulator/run.ts';
 import type { Schedule } from '../../src/simulator/schedules/actions.ts';
 import { generateScheduleFor } from '../../src/simulator/schedules/generate-schedule.ts';
 import { describeKind } from '../../src/store/modes.ts';
-import { seeds } from '../support/seeds.ts';
+import { hasNewSeeds, seeds, weeklyTest } from '../support/seeds.ts';
 
 const SECONDS = 60;
-const SEEDS_PER_KIND = 10;
+const SEEDS_PER_KIND = hasNewSeeds ? 10 : 5;
 /** Heartbeats make a run several times slower. */
-const SEEDS_WITH_HEARTBEATS = 4;
+const SEEDS_WITH_HEARTBEATS = hasNewSeeds ? 4 : 2;
 const KINDS = [{}, { store: true }, { members: true }, { members: true, store: true }];
 const VARIANTS = [
   ...KINDS.flatMap((kind) => [false, true].map((leases) => ({ leases, ...kind }))),
@@ -45,7 +45,7 @@ for (const variant of VARIANTS.filter(({ leases }) => leases)) {
   });
 }
 
-test('the default seeds find a master that counts its lease from the result', () => {
+weeklyTest('the default seeds find a master that counts its lease from the result', () => {
   const bug = findBug('lease-from-result');
   assert.ok(bug !== null);
   const invariantOf = (seed: number) =>

@@ -1,6 +1,6 @@
 /**
- * Keeps `npm test` quick. It runs a sample of each sweep over seeds or cases. `npm run test:long`
- * also runs every `*.test.ts` file that imports this module, and runs it in full.
+ * Keeps `npm test` quick. It runs a sample of each sweep over seeds or cases. The weekly run
+ * has every `*.test.ts` file that imports this module, in full: see `tools/weekly.ts`.
  */
 import { test } from 'node:test';
 

@@ -2,6 +2,7 @@
  * The extent of the long tests. By default they use fixed seeds, so that a commit always gets the
  * same verdict. With `NEW_SEEDS=1` they add new seeds, and run every case.
  */
+import { test } from 'node:test';
 
 export const hasNewSeeds = process.env['NEW_SEEDS'] === '1';
 
@@ -34,3 +35,6 @@ export function sample<T>(cases: Iterable<T>, step: number): T[] {
 export function onlyWeeklyUnless<T>(cases: Iterable<T>, runsAlways: (one: T) => boolean): T[] {
   return [...cases].filter((one) => hasNewSeeds || runsAlways(one));
 }
+
+/** Declares a slow test that runs only with `NEW_SEEDS=1`. */
+export const weeklyTest = (hasNewSeeds ? test : async () => {}) as typeof test;

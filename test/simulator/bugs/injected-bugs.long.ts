@@ -12,7 +12,7 @@ import { sample } from '../../support/seeds.ts';
 const SECONDS = 60;
 /** Enough runs to omit some actions. Shrinking a schedule fully takes minutes. */
 const MAX_SHRINK_RUNS = 100;
-const BUGS_TO_SHRINK = sample(ALL_BUGS, 5);
+const BUGS_TO_SHRINK = sample(ALL_BUGS, 25);
 
 for (const bug of ALL_BUGS.filter((rule) => !COMPACTION_BUGS.includes(rule))) {
   const { name, description, invariants, servers, faults, leaderless, firstSeed = 1 } = bug;
