@@ -21,6 +21,8 @@ export interface TimedNote extends Note {
 interface Watched {
   readonly uids: readonly Uid[];
   readonly nowMs: number;
+  readonly leader: Uid | null;
+  readonly cuts: readonly (readonly [Uid, Uid])[];
   isRunning(uid: Uid): boolean;
   server(uid: Uid): LogServer;
 }
@@ -57,6 +59,8 @@ export class Commentary {
   #oldEntry: Entry | undefined;
   /** The commit index in the latest heartbeat that a server has received. */
   #announcedIndex: Slot = 0;
+  /** Whether the reader or a script has caused this turn, by forcing an election. */
+  isElectionForced = false;
 
   constructor(run: Watched) {
     this.#run = run;
@@ -98,15 +102,16 @@ export class Commentary {
 
   /** Call this while the server still runs. */
   tellKill(uid: Uid): void {
-    const { uids } = this.#run;
-    const left = uids.filter((other) => other !== uid && this.#run.isRunning(other)).length;
-    const quorum = quorumOf(uids.length);
-    const { isLeading } = this.#run.server(uid);
-    let detail = `The others can go on: a quorum is ${quorum} of the ${uids.length} servers.`;
-    if (isLeading) detail = 'Its heartbeats stop, so the election timers of the others run down.';
-    if (left < quorum)
-      detail = `A quorum is ${quorum} of the ${uids.length} servers, so the log must wait for a restart.`;
-    const sentence = `${isLeading ? `The leader ${uid}` : uid} dies, and keeps only its disk.`;
+    const { uids, leader } = this.#run;
+    const quorum = `${quorumOf(uids.length)} of the ${uids.length} servers`;
+    let detail = `The others can go on: a quorum is ${quorum}.`;
+    if (uid === leader) {
+      detail = 'Its heartbeats stop, so the election timers of the others run down.';
+    }
+    if (!uids.some((other) => this.#reachesQuorum(other, uid))) {
+      detail = `No server can reach a quorum, which is ${quorum}. The log must wait.`;
+    }
+    const sentence = `${uid === leader ? `The leader ${uid}` : uid} dies, and keeps only its disk.`;
     this.#add(say.action(sentence, detail, { uid }));
     this.#seen.delete(uid);
   }
@@ -173,7 +178,8 @@ export class Commentary {
       // The server's promise to itself does not cross the network.
       const own = Object.values(acceptor.entries).filter(({ slot }) => slot >= first.firstSlot);
       seen.campaign = { ...first, promises: new Map([[uid, own]]) };
-      this.#add(say.campaign(uid, seen.campaign));
+      const hasChance = this.#reachesQuorum(uid);
+      this.#add(say.campaign(uid, seen.campaign, { isForced: this.isElectionForced, hasChance }));
     }
     if (isLeading && seen.electedAt === null && seen.campaign !== null) {
       seen.electedAt = learner.commitIndex;
@@ -247,6 +253,16 @@ export class Commentary {
     if (entry.proposalValue === old.proposalValue) return;
     seen.hasReplaced = true;
     this.#add(say.replaced(uid, old, entry));
+  }
+
+  /** Whether a server can talk to a quorum, once the server `dying` is down. */
+  #reachesQuorum(uid: Uid, dying?: Uid): boolean {
+    const { uids, cuts } = this.#run;
+    const reached = uids.filter((other) => {
+      const isCut = cuts.some(([from, to]) => from === uid && to === other);
+      return other !== dying && this.#run.isRunning(other) && !isCut;
+    });
+    return reached.includes(uid) && reached.length >= quorumOf(uids.length);
   }
 
   #add(note: Note): void {

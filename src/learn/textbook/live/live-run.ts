@@ -121,7 +121,9 @@ export class LiveRun extends SimulatedServers {
         commentary.tellRestart(uid);
         break;
       case 'elect':
+        commentary.isElectionForced = true;
         this.electionTimers.get(uid)?.expire();
+        commentary.isElectionForced = false;
         break;
       case 'cut':
       case 'isolate':

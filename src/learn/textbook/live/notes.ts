@@ -82,11 +82,19 @@ export function steady(uid: Uid, id: ProposalId): Note {
   };
 }
 
-export function campaign(uid: Uid, { proposalId, firstSlot }: Campaign): Note {
+/** `hasChance` says that the candidate can reach a quorum. */
+export function campaign(
+  uid: Uid,
+  { proposalId, firstSlot }: Campaign,
+  { isForced, hasChance }: { readonly isForced: boolean; readonly hasChance: boolean },
+): Note {
+  const why = isForced ? 'its election timer is cut short' : 'its election timer has run out';
   return {
     topic: 'campaign',
-    sentence: `${uid} asks for promises of the id ${formatId(proposalId)}: its election timer has run out.`,
-    detail: `A promise is a vote that also reports the voter’s entries, here from slot ${firstSlot} on. So any server may lead, even one with gaps in its log.`,
+    sentence: `${uid} asks for promises of the id ${formatId(proposalId)}: ${why}.`,
+    detail: hasChance
+      ? `A promise is a vote that also reports the voter’s entries, here from slot ${firstSlot} on. So any server may lead, even one with gaps in its log.`
+      : `${uid} cannot reach a quorum, so it repeats its prepare until more servers answer.`,
     uid,
   };
 }
@@ -118,7 +126,7 @@ export function takeover(uid: Uid, won: Campaign, proposals: ReadonlyMap<Slot, C
     return {
       topic: 'no-op',
       sentence: `${uid} fills ${formatSlotList(gaps)} with ${gaps.length === 1 ? 'a no-op' : 'no-ops'}: no promise reported an entry there.`,
-      detail: `${quorum} are a quorum, so no earlier leader got a value chosen in slot ${gap}. Left empty, it would keep slot ${later} from ever being applied.`,
+      detail: `${quorum} are a quorum, so one of them would hold any value chosen in slot ${gap}. Left empty, that slot would block slot ${later}.`,
       uid,
       slot: gap,
     };
@@ -132,7 +140,7 @@ export function takeover(uid: Uid, won: Campaign, proposals: ReadonlyMap<Slot, C
   return {
     topic: 'takeover',
     sentence: `${uid} leads, and proposes again what the promises reported in ${formatSlotList(slots)}.`,
-    detail: `Such a value may be chosen, so ${uid} must keep it. There is no gap to fill with a no-op, as there is in “Leader dies”.`,
+    detail: `Such a value may be chosen, so ${uid} must keep it. No slot needs a no-op this time: “Leader dies” shows one that does.`,
     uid,
     slot: first,
   };

@@ -34,6 +34,7 @@ const A_LEADS = ['elect A', ROUND_TRIP_MS];
 const A_LEADS_IDLE = ['client off', ...A_LEADS, 10];
 /** The client sends a command every 100 ms. Slot 8 gets its command at 1,000 ms. */
 const A_IS_BUSY = [...A_LEADS, 705];
+/** The accepts for slot 8 are almost halfway when they are lost, so the reader sees them vanish. */
 const A_DIES_WITH_A_GAP = [
   105,
   'lose A 8 1500',
@@ -43,6 +44,7 @@ const A_DIES_WITH_A_GAP = [
   { until: 'no-op' },
 ] as const;
 
+export const OPENING_NAME = '';
 const OPENING: Script = {
   before: [...A_LEADS, 400],
   shown: [305, ...A_DIES_WITH_A_GAP, 1_200, 'restart A'],
@@ -75,7 +77,7 @@ export const MOMENTS = {
     title: 'Two candidates duel',
     before: [...A_IS_BUSY, 'kill A', ROUND_TRIP_MS],
     // Each prepare overtakes the accepts of the other candidate.
-    shown: ['elect B', 180, 'elect C', 60, 'submit B tea', 120, 'elect B', { until: 'outbid' }],
+    shown: ['elect B', 180, 'elect C', 90, 'submit B tea', 90, 'elect B', { until: 'outbid' }],
   },
 } as const satisfies Record<string, Script & { label: string; title: string }>;
 
@@ -121,7 +123,7 @@ const BREAKS: Readonly<Record<RuleName, readonly Step[]>> = {
 export const withoutRule = (rule: RuleName): string => `without-${rule}`;
 
 /**
- * Returns the run of a script: the opening for an empty name, a key of `MOMENTS`, or a result of
+ * Returns the run of a script: `OPENING_NAME`, a key of `MOMENTS`, or a result of
  * `withoutRule`. Throws an `Error` for the user if there is no such script.
  */
 export function runOfScript(
@@ -130,7 +132,7 @@ export function runOfScript(
   broken: BrokenServers,
 ): ScriptedRun {
   const intact = { serverCount, without: null };
-  if (name === '') return { ...record(OPENING, intact, broken), pauseAtMs: null };
+  if (name === OPENING_NAME) return { ...record(OPENING, intact, broken), pauseAtMs: null };
   if (Object.hasOwn(MOMENTS, name))
     return record(MOMENTS[name as keyof typeof MOMENTS], intact, broken);
   const rule = name.replace(/^without-/, '');

@@ -128,19 +128,26 @@ export class LiveSession {
     this.seek(stops.findLast((atMs) => atMs < nowMs) ?? 0);
   }
 
-  /**
-   * Performs a move now, in place of all later ones. Only a command leaves the moves that a script
-   * has still to show, since it disturbs none of them.
-   */
+  /** Performs a move now, in place of all later ones. */
   act(action: Action): void {
     if (this.#playedCount >= MAX_MOVES) return;
     this.settle();
-    const keepsScript = action.startsWith('submit') && this.run === this.furthest;
-    const later = keepsScript ? this.#moves.slice(this.#playedCount) : [];
-    const move = { atMs: this.run.nowMs, action };
-    this.#moves = [...this.#moves.slice(0, this.#playedCount), move, ...later].slice(0, MAX_MOVES);
+    this.#moves = [...this.#moves.slice(0, this.#playedCount), { atMs: this.run.nowMs, action }];
     this.furthest = this.run;
     this.settle();
+  }
+
+  /** Performs a move now, and keeps the later ones. If it takes a slot, a later loss moves on. */
+  insert(action: Action): void {
+    this.settle();
+    const later = this.#moves.slice(this.#playedCount);
+    const { lastSlot } = this.run;
+    this.act(action);
+    const shift = (slot: string) => `${Number(slot) + this.run.lastSlot - lastSlot}`;
+    const shifted = later.map((move) => {
+      return { ...move, action: move.action.replace(/(?<=^lose \w )\d+/, shift) };
+    });
+    this.#moves = [...this.#moves, ...shifted].slice(0, MAX_MOVES);
   }
 
   /** Returns a run with empty logs, in which the same servers are down and cut off. */

@@ -55,6 +55,8 @@ suite('The live log in a browser', { skip }, () => {
     await page.click(key('live-rules'));
     await press('Step down');
     assert.match(await page.innerText('.sentence'), /disagree about slot 1/);
+    assert.match(await page.innerText('.detail'), /old leader’s commit index/);
+    assert.deepEqual(await findLayoutFaults(page.locator('#page'), { inView }), []);
     await page.evaluate(`location.hash = 'live=v2'`);
     await page.waitForSelector('.notice:text("newer release")');
   });

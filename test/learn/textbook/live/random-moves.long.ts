@@ -63,7 +63,7 @@ function checkNote({ sentence, detail }: Note, run: LiveRun): void {
     ],
     [/slot (\d+) is chosen/, (slot) => chosenIn(slot).length > 0],
     [
-      /no earlier leader got a value chosen in slot (\d+)/,
+      /would hold any value chosen in slot (\d+)/,
       (slot) => {
         const own = run.commentary.takeover?.proposalId ?? assert.fail();
         const isEarlier = (id: string) =>
@@ -93,7 +93,8 @@ function checkNote({ sentence, detail }: Note, run: LiveRun): void {
 test('random moves cause no false sentence and no violation, and a reload changes nothing', async () => {
   const broken = await loadBrokenServers();
   const reached = new Set<string>();
-  for (const seed of sample(seeds(1_000), 25)) {
+  // `NEW_SEEDS=1` runs all of these seeds, and as many new ones.
+  for (const seed of sample(seeds(500), 20)) {
     const random = new Random('live log', seed);
     const start = parseSavedRun(`v1/servers:${random.pick([3, 5])}/0:elect:A/at:0ms`);
     const session = new LiveSession(start, broken);

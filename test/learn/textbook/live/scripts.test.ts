@@ -2,7 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RULE_NAMES, RULES } from '../../../../src/learn/textbook/live/rules.ts';
-import { MOMENTS, runOfScript, withoutRule } from '../../../../src/learn/textbook/live/scripts.ts';
+import {
+  MOMENTS,
+  OPENING_NAME,
+  runOfScript,
+  withoutRule,
+} from '../../../../src/learn/textbook/live/scripts.ts';
 import { LiveSession } from '../../../../src/learn/textbook/live/session.ts';
 import { BREAK_IT } from '../../../../src/programs/book/break-it.ts';
 import { BREAK_IT_LISTINGS } from '../../../support/book.ts';
@@ -18,15 +23,19 @@ async function playToPoint(name: string, serverCount: 3 | 5 = 3): Promise<LiveSe
 }
 
 for (const serverCount of [3, 5] as const) {
-  test(`the opening of ${serverCount} servers fills a gap within 30 seconds, despite commands`, async () => {
+  test(`the opening of ${serverCount} servers fills a gap within 40 seconds, despite commands`, async () => {
     const broken = await loadBrokenServers();
-    const session = new LiveSession(runOfScript('', serverCount, broken), broken);
-    session.act('submit A you1');
-    for (let ms = 0; session.run.commentary.latest.topic !== 'no-op'; ms += FRAME_MS) {
-      assert.ok(ms < 30_000, session.run.commentary.latest.sentence);
-      session.play(FRAME_MS);
+    const opening = runOfScript(OPENING_NAME, serverCount, broken);
+    for (const commandCount of [0, 1, 3]) {
+      const session = new LiveSession(opening, broken);
+      for (let count = 0; count < commandCount; count += 1) session.insert('submit A you');
+      for (let ms = 0; session.run.commentary.latest.topic !== 'no-op'; ms += FRAME_MS) {
+        assert.ok(ms < 40_000, session.run.commentary.latest.sentence);
+        session.play(FRAME_MS);
+      }
+      const { leader, commentary } = session.run;
+      assert.deepEqual([leader, commentary.latest.slot], ['B', 8 + commandCount]);
     }
-    assert.deepEqual([session.run.leader, session.run.commentary.latest.slot], ['B', 8]);
   });
 
   test(`each classic moment of ${serverCount} servers pauses at its point`, async () => {

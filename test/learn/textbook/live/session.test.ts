@@ -46,6 +46,20 @@ test('a repeated accept is a dot, unless the first one was dropped', async () =>
   );
 });
 
+for (const [moves, expected] of [
+  ['700:kill:B/at:700ms', /^B dies.*The others can go on/],
+  ['700:isolate:A/800:kill:B/at:800ms', /^B dies.*No server can reach a quorum/],
+  ['700:kill:A/at:700ms', /^The leader A dies.*Its heartbeats stop/],
+  ['700:isolate:A/5500:kill:A/at:5500ms', /^A dies.*The others can go on/],
+  ['700:elect:B/at:700ms', /timer is cut short. A promise is a vote/],
+  ['700:kill:A/700:kill:B/at:6000ms', /timer has run out. C cannot reach a quorum/],
+] as const) {
+  test(`the note after ${moves} takes the cuts and the other servers into account`, async () => {
+    const { sentence, detail } = (await open(moves)).run.commentary.latest;
+    assert.match(`${sentence} ${detail}`, expected);
+  });
+}
+
 test('a busy run ends before the log is full, and its sequel has the same faults', async () => {
   const session = await open('0:kill:C/0:cut:B:C/at:0ms');
   while (!session.isFull) session.play(1_000);

@@ -5,11 +5,11 @@ import { SPEEDS } from '../../../playground/time/playback.ts';
 import { type Lane, type LaneState, TimelineView } from '../../../playground/time/timeline-view.ts';
 import { button, select, toggleTheme } from '../../../playground/ui/controls.ts';
 import { type MenuEntry, openMenu } from '../../../playground/ui/dialogs.ts';
-import { h } from '../../../playground/ui/dom.ts';
+import { type Child, h } from '../../../playground/ui/dom.ts';
 import type { LiveRun, Role } from '../live-run.ts';
 import { RULE_NAMES, RULES } from '../rules.ts';
 import type { Setup } from '../saved-run.ts';
-import { MOMENTS, withoutRule } from '../scripts.ts';
+import { MOMENTS, OPENING_NAME, withoutRule } from '../scripts.ts';
 import type { LiveSession } from '../session.ts';
 import type { Actor } from './menus.ts';
 
@@ -40,8 +40,13 @@ const LANE_STATES: Readonly<Record<Role, LaneState>> = {
   leader: 'master',
 };
 
-function menuButton(label: string, key: string, entries: () => readonly MenuEntry[]): HTMLElement {
-  const open = () => openMenu(label, element.getBoundingClientRect(), entries());
+function menuButton(
+  label: string,
+  key: string,
+  entries: () => readonly MenuEntry[],
+  heading: Child = null,
+): HTMLElement {
+  const open = () => openMenu(label, element.getBoundingClientRect(), entries(), heading);
   const element = button(`${label} ▾`, key, open, { 'aria-haspopup': 'menu' });
   return element;
 }
@@ -61,7 +66,7 @@ export function headerView(page: Controlled): (Node | null)[] {
       { label: 'Light or dark', act: toggleTheme },
     ];
     return [
-      { label: 'Start again', act: () => page.showScript('') },
+      { label: 'Start again', act: () => page.showScript(OPENING_NAME) },
       resize,
       {
         label: `${isOn ? 'Stop' : 'Start'} the client`,
@@ -111,6 +116,7 @@ export class StepsBar {
     const step = (label: string, name: string, move: (session: LiveSession) => void) =>
       button(label, `live-${name}`, () => page.travel(move), { title: `${name} arrow` });
     const speeds = SPEEDS.map((speed) => [`${speed}`, `${speed}×`] as const);
+    const rulesHeading = h('div.fields', h('h2', 'Play a run without the rule:'));
     const submit = () =>
       page.submit(page.run.leader ?? page.run.uids.find((uid) => page.run.isRunning(uid)) ?? 'A');
     this.elements = [
@@ -128,7 +134,7 @@ export class StepsBar {
         'div.buttons.faults',
         button('Submit', 'live-submit', submit, { title: 'Submit a command to the leader' }),
         this.#kill,
-        menuButton('Remove a rule', 'live-rules', () => this.#listRules()),
+        menuButton('Remove a rule', 'live-rules', () => this.#listRules(), rulesHeading),
       ),
     ];
   }
@@ -167,8 +173,8 @@ export class StepsBar {
     const entries = RULE_NAMES.map((name) => {
       return { label: RULES[name].title, act: () => page.showScript(withoutRule(name)) };
     });
-    const restore = { label: 'Put the rule back, and replay', act: () => page.restoreRule() };
-    return page.session.setup.without === null ? entries : [restore, ...entries];
+    const restore = { label: 'Or put the rule back, and replay', act: () => page.restoreRule() };
+    return page.session.setup.without === null ? entries : [...entries, restore];
   }
 }
 

@@ -25,7 +25,7 @@ import {
   type SavedRun,
   type Setup,
 } from '../saved-run.ts';
-import { runOfScript, type ScriptedRun } from '../scripts.ts';
+import { OPENING_NAME, runOfScript, type ScriptedRun } from '../scripts.ts';
 import { LiveSession } from '../session.ts';
 import { ClusterView } from './cluster-view.ts';
 import { type Controlled, headerView, StepsBar } from './controls.ts';
@@ -94,7 +94,12 @@ export class LivePage implements Controlled {
       if (isSavedRun(text)) this.#begin({ ...parseSavedRun(text), pauseAtMs: null }, null, false);
       else this.#beginScript(text, 3);
     } catch (error) {
-      this.#begin(runOfScript('', 3, this.#broken), null, false, (error as Error).message);
+      this.#begin(
+        runOfScript(OPENING_NAME, 3, this.#broken),
+        null,
+        false,
+        (error as Error).message,
+      );
     }
   }
 
@@ -141,7 +146,11 @@ export class LivePage implements Controlled {
 
   submit(uid: Uid): void {
     const count = this.session.saved.moves.filter(({ action }) => / you\d+$/.test(action)).length;
-    this.act(`submit ${uid} you${count + 1}`);
+    const action = `submit ${uid} you${count + 1}`;
+    if (this.script !== OPENING_NAME) return this.act(action);
+    // A first visitor who tries this button should still get to see the takeover.
+    this.session.insert(action);
+    this.#afterInput();
   }
 
   showScript(name: string): void {
@@ -153,7 +162,7 @@ export class LivePage implements Controlled {
   }
 
   beginWith(serverCount: Setup['serverCount']): void {
-    this.#beginScript('', serverCount);
+    this.#beginScript(OPENING_NAME, serverCount);
     this.#afterInput();
   }
 
@@ -197,7 +206,7 @@ export class LivePage implements Controlled {
     if (this.#isPointerDown || document.querySelector('dialog[open]') !== null) return;
     const { session, run } = this;
     if (session.isFull) {
-      const sequel = this.#isTouched ? session.sequel : runOfScript('', 3, this.#broken);
+      const sequel = this.#isTouched ? session.sequel : runOfScript(OPENING_NAME, 3, this.#broken);
       this.#begin({ ...sequel, pauseAtMs: null }, null, true, NEW_LOG);
       return this.#record();
     }
@@ -248,11 +257,13 @@ export class LivePage implements Controlled {
     const politeness = this.isPlaying ? 'off' : 'polite';
     if (text.ariaLive !== politeness) text.ariaLive = politeness;
     const note = this.run.commentary.latest;
+    const rule = setup.without === null ? null : RULES[setup.without];
+    const isEffect = rule !== null && (note.topic === 'harm' || note.topic === 'violation');
+    const detail = isEffect ? rule.effect : note.detail;
     const render = () => [
-      setup.without !== null &&
-        h('p.removed-rule', h('b', 'Rule removed: '), RULES[setup.without].title),
+      rule !== null && h('p.removed-rule', h('b', 'Rule removed: '), rule.title),
       h('p.sentence', { 'data-topic': note.topic }, colouredTextView(EMPTY_SCENE, note.sentence)),
-      this.#notice === '' ? h('p.detail', note.detail) : h('p.notice', this.#notice),
+      this.#notice === '' ? h('p.detail', detail) : h('p.notice', this.#notice),
     ];
     replaceContentIfChanged(text, [note, this.#notice], render, () => scrollTextTo(null));
   }
