@@ -18,6 +18,8 @@ export interface TravellingMessage {
   readonly progress: number;
   /** Empty for a message that is only a dot. */
   readonly label: string;
+  /** Whether it travels further from the line, where it does not cover the other messages. */
+  readonly isInOuterLane: boolean;
   /** The server whose proposal the message is about. */
   readonly owner: Uid;
   /** CSS classes, such as its type. */
@@ -26,20 +28,23 @@ export interface TravellingMessage {
 
 /** The two directions of a connection are this far from its line, in widths of a card. */
 const LANE_OFFSET = 0.14;
+const OUTER_LANE_OFFSET = 0.4;
 /** A message starts and ends this far from the centre of a card, in the same unit. */
 const RIM = 0.62;
 /** About half the width of a character. */
 const OVERHANG_PX = 3;
 
 /** Returns where a message is on its way between two round cards. A dot stays on the line. */
-export function positionOnWay(from: Box, to: Box, { progress, label }: TravellingMessage): Point {
+export function positionOnWay(from: Box, to: Box, message: TravellingMessage): Point {
+  const { progress, label, isInOuterLane } = message;
   const length = Math.hypot(to.x - from.x, to.y - from.y);
   const [dx, dy] = [(to.x - from.x) / length, (to.y - from.y) / length];
   // A label is wide, so it needs more room sideways than up and down.
   const overhang = label.length * OVERHANG_PX;
   const rim = Math.min(RIM * from.width + Math.abs(dx) * overhang, 0.35 * length);
   const along = rim + progress * (length - 2 * rim);
-  const aside = label === '' ? 0 : LANE_OFFSET * from.width + (Math.abs(dy) * overhang) / 2;
+  const offset = isInOuterLane ? OUTER_LANE_OFFSET : LANE_OFFSET;
+  const aside = label === '' ? 0 : offset * from.width + (Math.abs(dy) * overhang) / 2;
   return { x: from.x + dx * along - dy * aside, y: from.y + dy * along + dx * aside };
 }
 

@@ -57,6 +57,7 @@ export function bundleFlights(run: LiveRun, isBrief: boolean): Bundle[] {
       to,
       progress: (reachedMs - sentAtMs) / LATENCY_MS,
       label,
+      isInOuterLane: slotOf(message) === 0,
       owner: message.proposalId.uid,
       marks: [message.type, ...(reachedMs === lostAtMs ? ['lost'] : [])],
       flights,

@@ -182,8 +182,10 @@ export function gapClosed(uid: Uid, slot: Slot, command: Command, wasFree: boole
   const subject = command === NO_OP ? 'The no-op' : formatCommand(command);
   return {
     topic: 'gap closed',
-    sentence: `${subject} is chosen in slot ${slot}, so ${uid} can apply the slots behind it.`,
-    detail: wasFree ? `${why}A no-op changes nothing.` : 'A quorum has accepted it at last.',
+    sentence: `${subject} is chosen in slot ${slot}, so ${uid} can apply the later slots.`,
+    detail: wasFree
+      ? `${why}A no-op changes nothing, so a client must send a lost command again.`
+      : 'A quorum has accepted it at last.',
     uid,
     slot,
   };
@@ -245,6 +247,6 @@ export function dropped({ from, to, message }: Packet): Note {
     behind: 'The follower asks again at the next heartbeat.',
     nack: 'A repeat of the refused message gets another nack.',
   };
-  const what = `${message.type}${slot === 0 ? '' : ` for slot ${slot}`}`;
+  const what = `“${message.type}”${slot === 0 ? '' : ` for slot ${slot}`}`;
   return action(`The ${what} from ${from} to ${to} is lost.`, details[message.type]);
 }

@@ -1,8 +1,8 @@
 /** One visit to the live log, on a phone. */
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
-import { closeBrowser, openBrowser, skip } from '../../../support/browser.ts';
-import { findLayoutFaults, PHONES } from '../../../support/clipped-text.ts';
+import { assertNoOverlap, closeBrowser, openBrowser, skip } from '../../../support/browser.ts';
+import { findLayoutFaults, LAPTOP, PHONES } from '../../../support/clipped-text.ts';
 import {
   findAccessibilityViolations,
   key,
@@ -51,6 +51,16 @@ suite('The live log in a browser', { skip }, () => {
     await page.reload();
     await page.waitForSelector('.sentence');
     assert.deepEqual(await readScreen(), screen);
+
+    // A lecturer talks about this frame, so no label may cover another.
+    await page.setViewportSize(LAPTOP);
+    await page.click(key('duel'));
+    const labels = await page.$$eval('.pill span', (spans) =>
+      spans.map((span) => ({ ...span.getBoundingClientRect().toJSON(), text: span.textContent })),
+    );
+    assert.equal(labels.length, 4);
+    assertNoOverlap(labels);
+    await page.setViewportSize(PHONES[1]);
 
     await page.click(key('live-rules'));
     await press('Step down');

@@ -113,6 +113,8 @@ export class StepsBar {
     this.#timeline = new TimelineView((index) =>
       page.travel((session) => session.seek(index * MOMENT_MS)),
     );
+    this.#timeline.element.title =
+      'One lane for each server: bold while it leads, grey while it is down';
     const step = (label: string, name: string, move: (session: LiveSession) => void) =>
       button(label, `live-${name}`, () => page.travel(move), { title: `${name} arrow` });
     const speeds = SPEEDS.map((speed) => [`${speed}`, `${speed}×`] as const);
