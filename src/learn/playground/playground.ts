@@ -50,7 +50,7 @@ const ACTION_LABELS = {
   step: 'Step',
   hint: 'Show a hint',
   undo: 'Undo, and show a hint',
-  solve: 'Show me a solution',
+  solve: 'Start again, with a solution',
   expert: 'Open the expert view',
 };
 type MainAction = { readonly move: Move } | keyof typeof ACTION_LABELS;

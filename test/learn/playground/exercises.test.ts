@@ -154,7 +154,7 @@ suite('The main button of an exercise', () => {
     5,
   )) {
     test(`solves the exercise "${name}" only after the user has asked for the solution`, () => {
-      assert.ok(pressUntilSolved(startExercise(name)).includes('Show me a solution'));
+      assert.ok(pressUntilSolved(startExercise(name)).includes('Start again, with a solution'));
     });
   }
 
@@ -213,9 +213,9 @@ suite('The main button of an exercise', () => {
 
   test('offers each hint before it offers the solution', () => {
     const help = pressUntilSolved(startExercise('broken-word')).filter((text) =>
-      /^Show/.test(text),
+      /hint|solution/.test(text),
     );
-    assert.deepEqual(help, ['Show a hint', 'Show a hint', 'Show me a solution']);
+    assert.deepEqual(help, ['Show a hint', 'Show a hint', 'Start again, with a solution']);
   });
 
   test('offers to restart or reconnect a server if no quorum is reachable', () => {

@@ -47,7 +47,8 @@ function verdictView(verdict: Verdict | null, colour: Colour): Child {
   if (chosen?.isRight) return h('p.verdict.right', h('b', '✓ You were right. '), colour(right.why));
   const solution = [h('b', colour(`${right.text}. `)), colour(right.why)];
   if (chosen === null) return h('p.verdict', ...solution);
-  return h('p.verdict.wrong', h('b', '✗ Not quite. '), colour(chosen.why), h('br'), ...solution);
+  const objection = colour(`${chosen.text}? ${chosen.why}`);
+  return h('p.verdict.wrong', h('b', '✗ Not quite. '), objection, h('br'), ...solution);
 }
 
 /** Renders the page's question, or at the lesson's end its exercise. */

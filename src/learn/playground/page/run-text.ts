@@ -20,7 +20,7 @@ import type { Controller } from './controller.ts';
 import type { Colour } from './lesson-text.ts';
 import { goToTurn } from './run-view.ts';
 
-const SOLUTION_NOTE = 'The big button now plays a solution, one move at a time.';
+const SOLUTION_NOTE = 'The big button now plays a solution. “Undo” returns to your own moves.';
 const YOUR_MOVE_NOTE = 'Your move: pick a message, a server or a connection, or let time pass.';
 const SERVER_STATUS_NOTE =
   'A server that “asks to accept” has answers from a quorum, and has sent out its value. ' +

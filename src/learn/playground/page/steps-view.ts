@@ -87,6 +87,7 @@ export class StepsView {
       isExpert,
       areLinesShown,
       uids.join(),
+      session.stage?.uids.join(),
     ];
     replaceContentIfChanged(container, shown, () => [
       button(backLabel, 'back', () => app.act((p) => p.undo()), {
@@ -102,12 +103,14 @@ export class StepsView {
     ]);
   }
 
-  #movesView(uids: readonly string[], sample: string, canDrop: boolean): HTMLElement {
+  #movesView(running: readonly string[], sample: string, canDrop: boolean): HTMLElement {
     const app = this.#app;
     const { isExpert } = app.playground;
     const caption = isExpert ? ['Give', this.#field, 'to'] : [h('span', `Give “${sample}” to`)];
-    const submitButtons = uids.map((uid) =>
+    // A server that is down keeps its button, so that the others do not move under the finger.
+    const submitButtons = (app.playground.session.stage?.uids ?? []).map((uid) =>
       button(uid, `submit ${uid}`, () => this.#submit(uid), {
+        disabled: !running.includes(uid),
         'aria-label': `give ${isExpert ? 'the value' : `“${sample}”`} to ${uid}`,
       }),
     );
