@@ -96,7 +96,7 @@ test('free play continues from the current step of a lesson', async () => {
 
 test('every fragment that the manual lists opens, and is kept in the address bar', async () => {
   const manual = readFileSync(projectUrl('src/docs/playground.adoc'), 'utf8');
-  const listed = [...manual.matchAll(/`#(?!invent)([\w=:-]+)`/g)].map(([, name = '']) => name);
+  const listed = [...manual.matchAll(/`#(?!invent|live)([\w=:-]+)`/g)].map(([, name = '']) => name);
   assert.ok(listed.length > 15);
   for (const fragment of listed) {
     const playground = await openFragment(fragment);

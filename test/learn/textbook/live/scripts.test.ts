@@ -1,5 +1,6 @@
 /** Tests the runs that the live log shows by itself. */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { RULE_NAMES, RULES } from '../../../../src/learn/textbook/live/rules.ts';
 import {
@@ -11,6 +12,7 @@ import {
 import { LiveSession } from '../../../../src/learn/textbook/live/session.ts';
 import { BREAK_IT } from '../../../../src/programs/book/break-it.ts';
 import { BREAK_IT_LISTINGS } from '../../../support/book.ts';
+import { projectUrl } from '../../../support/project.ts';
 import { LOG } from '../load-broken.ts';
 import { loadBrokenServers } from './support.ts';
 
@@ -79,6 +81,13 @@ for (const rule of RULE_NAMES) {
     );
   });
 }
+
+test('every script that the manual lists exists', async () => {
+  const manual = readFileSync(projectUrl('src/docs/playground.adoc'), 'utf8');
+  const names = [...manual.matchAll(/`#live=([\w-]+)`/g)].map(([, name = '']) => name);
+  assert.ok(names.length > 3);
+  for (const name of names) await playToPoint(name);
+});
 
 test('runOfScript refuses an unknown name', async () => {
   const broken = await loadBrokenServers();
