@@ -169,6 +169,7 @@ export class StateDirectory {
       file.hasFailed = false;
     } catch (error) {
       file.hasFailed = true;
+      this.#checkInPlace?.(); // the directory may have been moved in the middle of the save
       throw error;
     }
   }

@@ -304,6 +304,16 @@ test('a JSON state file stays removed once a second server has migrated to a jou
   assert.deepEqual(fs.readdirSync(directory), ['A.journal']);
 });
 
+test('a save says that the directory was moved, even in the middle of it', NEEDS_UNLINK, (t) => {
+  const directory = join(temporaryDirectory(t), 'state');
+  const renameSync: FileSystem['renameSync'] = (from, to) => {
+    fs.renameSync(directory, `${directory}-moved`);
+    fs.renameSync(from, to);
+  };
+  const { save } = openJson(t, directory, { ...fs, renameSync });
+  assert.throws(() => save(1), FilesTakenError);
+});
+
 test('a save renames no file that is open, because WSL loses track of it', (t) => {
   for (const open of [openJson, openJournal, opener(JournalFile, 20)]) {
     const openPaths = new Map<number, string>();

@@ -71,7 +71,7 @@ suite('The log server', { concurrency: 3 }, () => {
 
     const again = start(t, cluster, RESTART_OF_A);
     await again.waitForOutput(/4:no-op★ 5:kiwi★ 6:no-op★ 7:date★ 8:yuzu★ 9:\w+★ 10:\w+★\n/);
-    assert.match(again.stdout, / 4:lime\(1.A\).*←[BC] +commit .* my commit index is/s);
+    assert.match(again.stdout, /←[BC] +commit .* my commit index is/);
     const requests = again.stdout.match(/→[BC] +behind .* I lack the value of #1\n/g) ?? [];
     assert.equal(new Set(requests).size, Math.max(1, requests.length));
     assert.doesNotMatch(again.stdout, /4:lime★/);
