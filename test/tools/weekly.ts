@@ -41,6 +41,7 @@ export const WEEKLY_FILES: readonly string[] = [
   'tools/chaos/chaos',
   'tools/mutants',
   'tools/package',
+  'tools/rewrite',
   'tools/runner',
 ];
 

@@ -25,9 +25,11 @@ import {
   startProgram,
   temporaryDirectory,
 } from '../../support/processes.ts';
+import { hasNewSeeds } from '../../support/seeds.ts';
 import { storedData } from '../../support/stored-data.ts';
 
-const MODES = [[], ['--heartbeats'], ['--store'], ['--store', '--members'], ['--leaderless']];
+const WEEKLY_MODES = hasNewSeeds ? [['--heartbeats'], ['--store']] : [];
+const MODES = [[], ['--store', '--members'], ['--leaderless'], ...WEEKLY_MODES];
 const isStore = (flags: readonly string[]) => /store|leaderless/.test(flags.join());
 
 function filesOf({ stateDirectory }: Cluster, uid: string): string[] {

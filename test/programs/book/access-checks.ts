@@ -1,10 +1,11 @@
 /** Tests the built site for readers without a mouse or default settings, for `site.long.ts`. */
+
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import type { Page } from 'playwright-core';
 import { assertMarkIsVisible, openFontSettings, openPage } from '../../support/browser.ts';
-import { sample } from '../../support/seeds.ts';
+import { sample, weeklyTest } from '../../support/seeds.ts';
 import type { Open, UrlOf } from './navigation-checks.ts';
 import { CORE_LINES, GUARD, RECEIVE_ACCEPT, SAMPLE_PAGE } from './project-copy.ts';
 
@@ -69,7 +70,7 @@ async function assertRoomForLargeFont(page: Page, width: number): Promise<void> 
 }
 
 export function testAllPages(open: Open, fileUrl: UrlOf): void {
-  test('the pages can be read beside the pane, and with a large font', async (t) => {
+  weeklyTest('the pages can be read beside the pane, and with a large font', async (t) => {
     const page = await open(t, fileUrl('index.html'));
     const setFontSize = await openFontSettings(page);
     const urls: string[] = await page.evaluate(
