@@ -8,6 +8,10 @@
  * a datagram as long as the message. Once the peer acknowledges the probe, messages up to that
  * length are sent whole. Probes are repeated periodically.
  *
+ * A long message needs many packets, so on a lossy network it rarely arrives in one attempt. A
+ * retransmission is therefore always sent in fragments, and under the number of its original: it
+ * fills the gaps between the fragments that have arrived.
+ *
  * Support for fragments and probes is optional. A peer therefore gets whole messages unless it has
  * recently sent a fragment, a probe or an acknowledgement.
  *
@@ -24,6 +28,7 @@ const PROBE = 2;
 const PROBE_ACK = 3;
 /** The header: kind (1 byte), message number (4), fragment index (2), fragment count (2). */
 const HEADER_BYTES = 9;
+const PAYLOAD_BYTES = SAFE_DATAGRAM_BYTES - HEADER_BYTES;
 const NUMBER_OFFSET = 1;
 const INDEX_OFFSET = 5;
 const COUNT_OFFSET = 7;
@@ -46,6 +51,9 @@ const SILENCE_MS = 1_000;
 const MAX_FRAGMENTS = 64;
 /** The maximum number of incomplete messages kept for each sender. */
 const MAX_INCOMPLETE = 8;
+/** The number of long messages to each peer whose retransmissions are recognised. */
+const MAX_REMEMBERED = 4;
+const COMMA = 0x2c;
 
 interface Header {
   readonly kind: number;
@@ -65,6 +73,8 @@ interface Peer {
   maxAckedAtMs: number;
   /** The fragments received so far, by message number. */
   readonly incomplete: Map<number, (Uint8Array | undefined)[]>;
+  /** The latest long messages to the peer, oldest first. */
+  readonly sent: { readonly message: Uint8Array; readonly number: number }[];
 }
 
 /** The datagrams that carry a message, and an optional probe whose loss is not an error. */
@@ -114,7 +124,7 @@ export class Fragmenter {
     onError: OnSendError,
   ): void {
     const { datagrams, probe } = this.datagramsFor(to, message);
-    for (const datagram of datagrams) this.sendWholeIfPossible(datagram, sendDatagram, onError);
+    for (const datagram of datagrams) this.sendWholeIfPossible(to, datagram, sendDatagram, onError);
     if (probe !== null) sendDatagram(probe);
   }
 
@@ -123,13 +133,14 @@ export class Fragmenter {
    * length.
    */
   sendWholeIfPossible(
+    to: string,
     message: Uint8Array,
     sendDatagram: (datagram: Uint8Array, onError?: OnSendError) => void,
     onError: OnSendError,
   ): void {
     sendDatagram(message, (why, isTooLong) => {
       if (!isTooLong) return onError(why, false);
-      for (const fragment of this.splitIntoFragments(message)) sendDatagram(fragment, onError);
+      for (const fragment of this.splitIntoFragments(to, message)) sendDatagram(fragment, onError);
     });
   }
 
@@ -142,8 +153,9 @@ export class Fragmenter {
     const now = this.#now();
     const supportsFragments = now < peer.supportSeenAtMs + SUPPORT_TTL_MS;
     const fitsPath = length <= peer.maxAckedBytes && now < peer.maxAckedAtMs + PROBE_RESULT_TTL_MS;
-    if (supportsFragments && fitsPath) return whole;
-    const datagrams = supportsFragments ? this.splitIntoFragments(message) : whole.datagrams;
+    const { isRetransmission } = this.#numberOf(peer, message);
+    if (supportsFragments && fitsPath && !isRetransmission) return whole;
+    const datagrams = supportsFragments ? this.splitIntoFragments(to, message) : whole.datagrams;
     const probeIntervalMs = supportsFragments ? PROBE_INTERVAL_MS : SLOW_PROBE_INTERVAL_MS;
     if (now < peer.probedAtMs + probeIntervalMs) return { datagrams, probe: null };
     peer.probedAtMs = now;
@@ -181,14 +193,23 @@ export class Fragmenter {
   }
 
   /** Splits a message into fragments, whether or not the receiver supports them. */
-  splitIntoFragments(message: Uint8Array): readonly Uint8Array[] {
-    this.#messageNumber = (this.#messageNumber + 1) % 2 ** 32;
-    const payloadBytes = SAFE_DATAGRAM_BYTES - HEADER_BYTES;
-    const count = Math.ceil(message.length / payloadBytes);
+  splitIntoFragments(to: string, message: Uint8Array): readonly Uint8Array[] {
+    const { number } = this.#numberOf(this.#getOrAddPeer(to), message);
+    const count = Math.ceil(message.length / PAYLOAD_BYTES);
     return Array.from({ length: count }, (_, index) => {
-      const fragment = message.subarray(index * payloadBytes, (index + 1) * payloadBytes);
-      return withHeader({ kind: FRAGMENT, number: this.#messageNumber, index, count }, fragment);
+      const fragment = message.subarray(index * PAYLOAD_BYTES, (index + 1) * PAYLOAD_BYTES);
+      return withHeader({ kind: FRAGMENT, number, index, count }, fragment);
     });
+  }
+
+  /** Returns the number of a message's original, or else gives the message a new one. */
+  #numberOf({ sent }: Peer, message: Uint8Array): { number: number; isRetransmission: boolean } {
+    const original = sent.find((earlier) => differOnlyInSeq(earlier.message, message));
+    if (original !== undefined) return { number: original.number, isRetransmission: true };
+    this.#messageNumber = (this.#messageNumber + 1) % 2 ** 32;
+    sent.push({ message, number: this.#messageNumber });
+    if (sent.length > MAX_REMEMBERED) sent.shift();
+    return { number: this.#messageNumber, isRetransmission: false };
   }
 
   #getOrAddPeer(name: string): Peer {
@@ -204,6 +225,7 @@ export class Fragmenter {
       maxAckedBytes: 0,
       maxAckedAtMs: never,
       incomplete: new Map(),
+      sent: [],
     };
     this.#peers.set(name, peer);
     return peer;
@@ -214,6 +236,17 @@ export class Fragmenter {
 export function isFragmentationDatagram(datagram: Uint8Array): boolean {
   const kind = datagram[0] ?? 0;
   return kind >= FRAGMENT && kind <= PROBE_ACK && datagram.length >= HEADER_BYTES;
+}
+
+/**
+ * Tests whether two messages are equal after their first two fields, `type` and `seq`. They then
+ * differ only in their first fragments, so any mix of their fragments gives one of the two.
+ */
+function differOnlyInSeq(a: Uint8Array, b: Uint8Array): boolean {
+  if (a.length !== b.length) return false;
+  const first = a.subarray(0, PAYLOAD_BYTES);
+  const start = first.indexOf(COMMA, first.indexOf(COMMA) + 1) + 1;
+  return Buffer.compare(a.subarray(start), b.subarray(start)) === 0;
 }
 
 /** A probe that fits any network. */

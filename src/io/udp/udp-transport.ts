@@ -138,7 +138,7 @@ export class UdpTransport {
   send(to: Uid, body: Uint8Array, onError: OnSendError = () => {}): void {
     const sendDatagram = this.#sealAndSend.bind(this, to);
     if (this.#options.isLoopbackOnly)
-      this.#peerFragmenter.sendWholeIfPossible(body, sendDatagram, onError);
+      this.#peerFragmenter.sendWholeIfPossible(to, body, sendDatagram, onError);
     else this.#peerFragmenter.send(to, body, sendDatagram, onError);
   }
 

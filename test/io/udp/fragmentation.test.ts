@@ -52,9 +52,9 @@ test('Fragmenter starts fragmenting after a small MTU drops the first long messa
 
 test('Fragmenter does not fragment while its probes show that large datagrams arrive', () => {
   const pair = new Pair();
-  const datagramCounts = [1, 2, 3, 4].map(() => {
+  const datagramCounts = [121, 122, 123, 124].map((byte) => {
     pair.nowMs += 1_000;
-    assert.deepEqual(pair.send(message(10_000)), message(10_000));
+    assert.deepEqual(pair.send(message(10_000, byte)), message(10_000, byte));
     return pair.datagramCount;
   });
   assert.deepEqual(datagramCounts, [1, 10, 1, 1]);
@@ -66,9 +66,33 @@ test('Fragmenter fragments again 5 s after the network begins to drop long datag
   pair.nowMs += 1_000;
   pair.send(message(10_000)); // with a probe of this length, which B acknowledges
   pair.mtuBytes = 1_232;
-  assert.equal(pair.send(message(10_000)), null);
+  assert.equal(pair.send(message(10_000, 121)), null);
   pair.nowMs += 5_000;
-  assert.deepEqual(pair.send(message(10_000)), message(10_000));
+  assert.deepEqual(pair.send(message(10_000, 122)), message(10_000, 122));
+});
+
+const accept = (seq: number, text: string) =>
+  new TextEncoder().encode(JSON.stringify({ type: 'accept', seq, value: text.repeat(10_000) }));
+
+test('a retransmission completes the fragments of its original, even of one sent whole', () => {
+  const pair = new Pair();
+  for (const text of 'ab') {
+    pair.nowMs += 1_000;
+    pair.send(accept(1, text));
+  }
+  assert.equal(pair.send(accept(2, 'c'), 0), null);
+  assert.equal(pair.datagramCount, 1);
+  assert.equal(pair.send(accept(3, 'c'), 4), null);
+  assert.deepEqual(pair.send(accept(4, 'c'), 5), accept(4, 'c'));
+});
+
+test('the fragments of one message never complete another of the same length', () => {
+  const pair = new Pair();
+  pair.mtuBytes = 1_232;
+  pair.send(accept(1, 'a'));
+  assert.equal(pair.send(accept(2, 'b'), 4), null);
+  assert.equal(pair.send(accept(3, 'c'), 5), null);
+  assert.deepEqual(pair.send(accept(4, 'b'), 5), accept(4, 'b'));
 });
 
 test('Fragmenter sends whole messages to a peer that does not support fragments', () => {
@@ -98,6 +122,7 @@ test('Fragmenter discards old incomplete messages and malformed fragments', () =
 test('Fragmenter tracks a limited number of senders, and rejects oversized fragments', () => {
   const fragmenter = new Fragmenter(() => 0, 3);
   const [first = message(0), second = message(0)] = new Fragmenter(() => 0).splitIntoFragments(
+    'B',
     message(2_000),
   );
   for (const client of ['a', 'b', 'c', 'd']) fragmenter.receive(client, first);
@@ -115,7 +140,7 @@ test('Fragmenter never combines fragments from before and after a restart of the
   const receiver = new Fragmenter(() => 0);
   const messages = [new Uint8Array(2_500).fill(1), new Uint8Array(2_500).fill(2)];
   const [before = [], after = []] = messages.map((message) =>
-    new Fragmenter(() => 0).splitIntoFragments(message),
+    new Fragmenter(() => 0).splitIntoFragments('B', message),
   );
   assert.equal(receiver.receive('A', before[0] as Uint8Array).whole, null);
   for (const fragment of after.slice(1)) assert.equal(receiver.receive('A', fragment).whole, null);

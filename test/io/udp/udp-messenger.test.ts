@@ -576,6 +576,7 @@ test('a server fragments replies only for the last 32 clients that sent fragment
 
   const [stranger = 0, first = 0, second = 0] = clients.map((client) => client.address().port);
   const [part = new Uint8Array()] = new Fragmenter(() => 0).splitIntoFragments(
+    'B',
     new Uint8Array(2_000),
   );
   const others = Array.from({ length: 31 }, (_, index) => 1 + index);
