@@ -169,6 +169,7 @@ export class Supervisor implements RunningServer {
       send: (to, message) => socket.sendStorageMessage(to, message),
       reachable: () => [...members.cluster.keys()],
       isQuorumEnough: (doubt) => isQuorumEnough(options, doubt),
+      beforeVouched: () => this.#saveFounders(),
       onVouched: (isFounding) => {
         this.#saveAfterWait();
         host.onVouched(isFounding);
@@ -180,12 +181,18 @@ export class Supervisor implements RunningServer {
   }
 
   /** With members, even an empty state is saved: the cluster file may soon name other founders. */
-  #saveAfterWait(): void {
+  #saveFounders(): void {
     const { options, files, members } = this.#parts;
+    if (!options.hasMembers || this.#stored !== null) return;
     const empty = { ...stateAfterDiskLoss(options.uid, members.founders), votesFrom: 1 };
-    const state = (this.#stored as ServerState | null) ?? (options.hasMembers ? empty : null);
+    this.#run.vouching.save(files, empty);
+    this.#stored = empty;
+  }
+
+  #saveAfterWait(): void {
+    const state = this.#stored as ServerState | null;
     this.#stored = null;
-    if (state !== null) this.#run.vouching.save(files, state);
+    if (state !== null) this.#run.vouching.save(this.#parts.files, state);
   }
 
   /** Routes incoming messages to the replica, and starts it. Call it in a turn. */

@@ -83,6 +83,8 @@ export interface VouchingHost extends RecordHost {
   reachable(): readonly Uid[];
   /** Whether the operator has ruled out this doubt, so that the word of a quorum is enough. */
   isQuorumEnough(doubt: Doubt): boolean;
+  /** Called just before the wait ends, to save what a trusted server must never be without. */
+  beforeVouched?(): void;
   /**
    * Called when the wait has ended. `isFounding` if none of the servers has saved anything. It must
    * save the state again, if there is one, so that the state has the record's ids.
@@ -337,6 +339,7 @@ export class Vouching {
     if (uids.length - this.waitsFor.length < needed) return;
     if (this.#doubt === 'copy' && !this.#isMoving) return this.#beginMove();
 
+    this.#host.beforeVouched?.();
     this.#doubt = null;
     this.#queryTimer?.cancel();
     this.#trustFiles();

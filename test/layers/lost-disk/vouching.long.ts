@@ -374,6 +374,14 @@ for (const [file, hasKey] of [
   });
 }
 
+test('a founder saves the names of the founders before its files count as trusted', async (t) => {
+  const cluster = await prepareCluster(t, { uids: ['A'], flags: ['--members'] });
+  mkdirSync(join(cluster.stateDirectory, 'A.json.tmp'), { recursive: true }); // fails the save
+  const args = cluster.server('A').commandLine('--new-cluster');
+  assert.match((await run('server.ts', ...args)).stderr, /A\.json/);
+  assert.equal(cluster.isStamped('A'), false);
+});
+
 test('a copy that has missed a change of members asks the new voters', NEEDS_SIGNALS, async (t) => {
   const cluster = await startCluster(t, { flags: ['--members'] });
   const [, b, c] = cluster.servers as [Server, Server, Server];
