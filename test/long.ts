@@ -24,7 +24,7 @@ await runProgram(async (args) => {
       locate: (file) => bundlePath(bundles, file),
       bundles,
       // Many files wait for timers or a browser, so more of them run than two cores could compute.
-      nodeFlags: ['--enable-source-maps', '--test-concurrency=6'],
+      nodeFlags: ['--enable-source-maps', '--test-concurrency=5'],
       deadlineMs: LONG_TEST_TIMEOUT_MS + TEST_TIMEOUT_MS,
       listedSlowest: 10,
     },

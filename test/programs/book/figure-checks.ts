@@ -151,7 +151,7 @@ export function testFigures(open: Open, fileUrl: UrlOf): void {
     const desktop = page.viewportSize() ?? assert.fail();
     const chapters = [...new Set(BREAK_IT_LISTINGS.map(({ chapter }) => chapter))];
     const resized = sample(chapters, 6); // a new window size is slow
-    for (const chapter of sample(chapters, 3)) {
+    for (const chapter of sample(chapters, 6)) {
       await t.test(chapter, async () => {
         await page.setViewportSize(desktop);
         await page.goto(fileUrl(sitePathOf(chapter)));

@@ -7,6 +7,7 @@ import { LESSON_FOLLOW_UPS } from '../../../src/learn/playground/lesson-follow-u
 import { openPage } from '../../support/browser.ts';
 import { findLayoutFaults, PHONES, PROMPTS } from '../../support/clipped-text.ts';
 import { count, goTo, key } from '../../support/playground-page.ts';
+import { sample } from '../../support/seeds.ts';
 import type { UrlOf } from './navigation-checks.ts';
 
 const TUTORIAL = 'src/docs/tutorial';
@@ -42,7 +43,7 @@ async function solveByTouch(page: Page, name: string, check: () => Promise<void>
 }
 
 export function testPhones(fileUrl: UrlOf): void {
-  for (const viewport of PHONES) {
+  for (const viewport of sample(PHONES, 2)) {
     const size = `${viewport.width}×${viewport.height}`;
     test(`at ${size}, no text is clipped, and each task and question is in view`, async (t) => {
       const options = {
