@@ -22,7 +22,7 @@ import { KeyValue } from '../../src/store/machine/key-value.ts';
 import { membersReplica, StoreReplica } from '../../src/store/replicas.ts';
 import { NEWER_VERSION_MESSAGE } from '../../src/validation/format-version.ts';
 import { copyTree } from '../support/copy.ts';
-import { run, temporaryDirectory } from '../support/processes.ts';
+import { prepareCluster, run, temporaryDirectory } from '../support/processes.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 import { releasesWith, storedData } from '../support/stored-data.ts';
 
@@ -177,7 +177,8 @@ suite('Data from a newer version', () => {
     const rest = line.slice('{"checksum":"01234567",'.length).replace('"uid"', '"younger":1,"uid"');
     const checksum = crc32(rest).toString(16).padStart(8, '0');
     writeFileSync(path, `{"checksum":"${checksum}",${rest}\n`);
-    const { code, stderr } = await run('server.ts', 'A', '--journal', '--state-dir', directory);
+    const files = ['--cluster', (await prepareCluster(t)).clusterFile, '--state-dir', directory];
+    const { code, stderr } = await run('server.ts', 'A', '--journal', ...files);
     assert.equal(code, 1);
     assert.match(stderr, /unknown field "younger"/);
     assert.ok(

@@ -121,7 +121,8 @@ export function toAppliedCommand(
     const { instanceNumber, answer, requestId, isVersion = false, commandHash } = result.reply;
     const mayBeReused = 'request-id' in headers && commandHash !== undefined;
     if (mayBeReused && !commands.map(hashCommand).includes(commandHash)) {
-      const message = `the digits of Request-Id ${requestId} were used for a different request: choose new ones`;
+      const cause = `the digits of Request-Id ${requestId} were used for a different request`;
+      const message = `${cause}: choose new ones`;
       throw new HttpError(409, message, { extraFields: { requestId } });
     }
     return { instanceNumber, instance: isVersion ? null : instanceNumber, answer, requestId };

@@ -1,6 +1,6 @@
 /**
- * The geometry of the stage, in pixels. The label of a message goes beside the line that connects its sender and its receiver,
- * where it covers nothing else.
+ * The geometry of the stage, in pixels. The label of a message goes beside the line that connects
+ * its sender and its receiver, where it covers nothing else.
  */
 import type { Uid } from '../../../composable-paxos.ts';
 

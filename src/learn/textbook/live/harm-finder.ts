@@ -35,7 +35,8 @@ export class HarmFinder {
       const first = this.#learned.get(slot) ?? { uid, command };
       this.#learned.set(slot, first);
       if (first.command === command) continue;
-      const values = `${first.uid} has learned ${formatCommand(first.command)}, and ${uid} ${formatCommand(command)}`;
+      const [earlier, later] = [formatCommand(first.command), formatCommand(command)];
+      const values = `${first.uid} has learned ${earlier}, and ${uid} ${later}`;
       const sentence = `The servers disagree about slot ${slot}: ${values}.`;
       return { topic: 'harm', sentence, detail, uid, slot };
     }
