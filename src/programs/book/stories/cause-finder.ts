@@ -163,7 +163,12 @@ export class CauseFinder {
     const source = event.event === 'reply' ? event.message : event;
     if (!('why' in source)) return null;
     // Overriding methods pass the reason on. The method that returned it first has produced it.
-    const first = returns.find(({ reason }) => reason === source.why);
+    const first = returns.find((one) => {
+      if (one.reason !== source.why) return false;
+      // The simulator decodes each message that is sent, and so sees the reason of a refusal again.
+      const isDecoded = one.stack().some((at) => this.#outline.fileAt(at) === 'src/datagrams.ts');
+      return event.event === 'reject' || !isDecoded;
+    });
     const [returnLine, ...callers] = first?.stack() ?? [];
     return returnLine === undefined ? null : [this.#causeOf(returnLine, NO_REASON), ...callers];
   }

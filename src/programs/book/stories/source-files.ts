@@ -34,7 +34,6 @@ const EXTENSION_FOLDERS = [
 
 /** Whether a file belongs to the core Multi-Paxos server, or replaces a part of it. */
 export function isCoreFile(file: string): boolean {
-  if (file === 'src/datagrams.ts') return false; // in a story, only the simulator's check runs it
   const folder = file.slice(0, file.lastIndexOf('/') + 1);
   return CORE_FOLDERS.includes(folder) || CORE_REPLACEMENTS.some((path) => file.startsWith(path));
 }
