@@ -146,7 +146,8 @@ export function adviceForWarning(warning: ServerWarning, options: AdviceOptions)
     case 'invalid message': {
       const { peer, type, why } = warning;
       return [
-        `${options.uid} rejects a message ${type === null ? '' : `"${type}" `}from ${peer}: ${printable(why)}`,
+        `${options.uid} rejects a message ${type === null ? '' : `"${type}" `}` +
+          `from ${peer}: ${printable(why)}`,
         'Give all servers the same release, and the same layers with the same schemas.',
       ];
     }

@@ -64,7 +64,8 @@ export function drawLiveFigure(theme: Theme): string {
   const still = `animation-play-state:paused;animation-delay:-${(stillFrame * FRAME_MS) / 1_000}s`;
   const line = Object.values(CARDS).map(({ x, y }) => `${x} ${y}`);
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" ${root} text-anchor="middle" font-size="13" fill="${theme.ink}">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" ${root} ` +
+      `text-anchor="middle" font-size="13" fill="${theme.ink}">`,
     '<title>The leader dies with slots open, and its successor fills a gap with a no-op</title>',
     `<style>g{animation:${seconds}s linear infinite;visibility:hidden}`,
     `@media (prefers-reduced-motion:reduce),print{g{${still}}}`,
@@ -209,7 +210,9 @@ function drawCell(cell: Cell, { x, y }: Point, isDown: boolean, palette: Palette
   if (kind === 'chosen') stroke = palette.ink;
   if (isDown) [fill, stroke] = [palette.paleDown, palette.down];
   const line = value === undefined ? 'stroke-dasharray="4 3"' : 'stroke-width="2"';
-  const box = `<rect x="${x - 28}" y="${y}" width="56" height="41" rx="7" fill="${fill}" stroke="${stroke}" ${line}/>`;
+  const box =
+    `<rect x="${x - 28}" y="${y}" width="56" height="41" rx="7" ` +
+    `fill="${fill}" stroke="${stroke}" ${line}/>`;
   if (value === undefined) return box + text(x, y + 25, note, 'font-size="11"');
   const word = text(x, y + (note === '' ? 25 : 18), value, 'font-weight="bold"');
   return box + word + (note && text(x, y + 33, note, 'font-size="11"'));

@@ -45,7 +45,9 @@ export class HarmFinder {
       this.#applied[index] = first;
       if (first.command === command) continue;
       const [one, other] = [first.command, command].map(formatCommand);
-      const sentence = `The servers disagree about the order: ${first.uid} has applied ${one} before ${other}, and ${uid} has not.`;
+      const sentence =
+        `The servers disagree about the order: ${first.uid} has applied ${one} before ` +
+        `${other}, and ${uid} has not.`;
       const [slot = 1] = [...chosen].find(([, value]) => value === command) ?? [];
       return { topic: 'harm', sentence, detail, uid, slot };
     }

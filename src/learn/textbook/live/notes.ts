@@ -78,7 +78,8 @@ export function steady(uid: Uid, id: ProposalId): Note {
     topic: 'steady',
     sentence: `${uid} leads: a quorum has promised its id ${formatId(id)} for all slots of the log.`,
     detail:
-      'So a command needs one round trip, and several slots can be open at once. The heartbeats carry the commit index.',
+      'So a command needs one round trip, and several slots can be open at once. The ' +
+      'heartbeats carry the commit index.',
   };
 }
 
@@ -93,7 +94,8 @@ export function campaign(
     topic: 'campaign',
     sentence: `${uid} asks for promises of the id ${formatId(proposalId)}: ${why}.`,
     detail: hasChance
-      ? `A promise is a vote that also reports the voter’s entries, here from slot ${firstSlot} on. So any server may lead, even one with gaps in its log.`
+      ? 'A promise is a vote that also reports the voter’s entries, here from slot ' +
+        `${firstSlot} on. So any server may lead, even one with gaps in its log.`
       : `${uid} cannot reach a quorum, so it repeats its prepare until more servers answer.`,
     uid,
   };
@@ -111,7 +113,9 @@ export function takeover(uid: Uid, won: Campaign, proposals: ReadonlyMap<Slot, C
     const reported = reportedIn(wrong, won);
     return {
       topic: 'misstep',
-      sentence: `${uid} proposes ${what} in slot ${wrong}, where the rule demands ${formatCommand(expected(wrong))}.`,
+      sentence:
+        `${uid} proposes ${what} in slot ${wrong}, where the rule demands ` +
+        `${formatCommand(expected(wrong))}.`,
       detail: reported
         ? `The highest id that the promises report there is ${formatId(reported.proposalId)}.`
         : 'No promise reported an entry there, but a later slot is in use.',
@@ -125,8 +129,12 @@ export function takeover(uid: Uid, won: Campaign, proposals: ReadonlyMap<Slot, C
     const later = slots.find((slot) => slot > gap && !gaps.includes(slot));
     return {
       topic: 'no-op',
-      sentence: `${uid} fills ${formatSlotList(gaps)} with ${gaps.length === 1 ? 'a no-op' : 'no-ops'}: no promise reported an entry there.`,
-      detail: `${quorum} are a quorum, so one of them would hold any value chosen in slot ${gap}. Left empty, that slot would block slot ${later}.`,
+      sentence:
+        `${uid} fills ${formatSlotList(gaps)} with ` +
+        `${gaps.length === 1 ? 'a no-op' : 'no-ops'}: no promise reported an entry there.`,
+      detail:
+        `${quorum} are a quorum, so one of them would hold any value chosen in slot ${gap}. ` +
+        `Left empty, that slot would block slot ${later}.`,
       uid,
       slot: gap,
     };
@@ -139,8 +147,12 @@ export function takeover(uid: Uid, won: Campaign, proposals: ReadonlyMap<Slot, C
   }
   return {
     topic: 'takeover',
-    sentence: `${uid} leads, and proposes again what the promises reported in ${formatSlotList(slots)}.`,
-    detail: `Such a value may be chosen, so ${uid} must keep it. No slot needs a no-op this time: “Leader dies” shows one that does.`,
+    sentence:
+      `${uid} leads, and proposes again what the promises reported in ` +
+      `${formatSlotList(slots)}.`,
+    detail:
+      `Such a value may be chosen, so ${uid} must keep it. No slot needs a no-op this ` +
+      'time: “Leader dies” shows one that does.',
     uid,
     slot: first,
   };
@@ -160,7 +172,8 @@ export function outbid(uid: Uid, higherId: ProposalId): Note {
     topic: 'outbid',
     sentence: `${uid} is outbid by ${formatId(higherId)} before it has finished a single slot.`,
     detail:
-      'Two candidates can outbid each other for ever. That is safe, but the log stands still. Random election timeouts make it rare.',
+      'Two candidates can outbid each other for ever. That is safe, but the log stands ' +
+      'still. Random election timeouts make it rare.',
     uid,
   };
 }
@@ -168,7 +181,9 @@ export function outbid(uid: Uid, higherId: ProposalId): Note {
 export function gap(uid: Uid, slot: Slot, command: Command, openSlot: Slot): Note {
   return {
     topic: 'gap',
-    sentence: `${formatCommand(command)} is chosen in slot ${slot}, but ${uid} cannot apply it before slot ${openSlot}.`,
+    sentence:
+      `${formatCommand(command)} is chosen in slot ${slot}, but ${uid} cannot apply it ` +
+      `before slot ${openSlot}.`,
     detail:
       'Each slot has its own vote, so a log can have gaps. Commands are applied in slot order.',
     uid,
@@ -195,8 +210,13 @@ export function leftover(uid: Uid, entry: Entry, leaderId: ProposalId, stepsDown
   const { slot, proposalId, proposalValue } = entry;
   return {
     topic: 'leftover',
-    sentence: `${uid} ${stepsDown ? 'steps down, and ' : ''}does not apply ${formatCommand(proposalValue)} in slot ${slot}: that entry has the id ${formatId(proposalId)}, not ${formatId(leaderId)}.`,
-    detail: `${leaderId.uid}’s heartbeat says that slot ${slot} is chosen, but not with which value. An entry of another leader may have lost, so ${uid} asks.`,
+    sentence:
+      `${uid} ${stepsDown ? 'steps down, and ' : ''}does not apply ` +
+      `${formatCommand(proposalValue)} in slot ${slot}: that entry has the id ` +
+      `${formatId(proposalId)}, not ${formatId(leaderId)}.`,
+    detail:
+      `${leaderId.uid}’s heartbeat says that slot ${slot} is chosen, but not with which ` +
+      `value. An entry of another leader may have lost, so ${uid} asks.`,
     uid,
     slot,
   };
@@ -215,7 +235,10 @@ export function behind(uid: Uid, slot: Slot, leader: Uid): Note {
 export function replaced(uid: Uid, old: Entry, { slot, proposalId, proposalValue }: Entry): Note {
   return {
     topic: 'replaced',
-    sentence: `${uid} replaces ${formatCommand(old.proposalValue)} with ${formatCommand(proposalValue)} in slot ${slot}: the accept has the id ${formatId(proposalId)}.`,
+    sentence:
+      `${uid} replaces ${formatCommand(old.proposalValue)} with ` +
+      `${formatCommand(proposalValue)} in slot ${slot}: the accept has the id ` +
+      `${formatId(proposalId)}.`,
     detail: `An entry is only a vote. This one had the id ${formatId(old.proposalId)}.`,
     uid,
     slot,

@@ -23,8 +23,11 @@ export const RULES = {
   'one-promise': {
     title: 'One promise covers all slots',
     effect:
-      'Without the rule, a server that has promised the new id still votes for the old leader in later slots.',
-    edit: 'in `receiveAccept`, change `this.isBelowPromise` to `+slot === 1 && this.isBelowPromise+`',
+      'Without the rule, a server that has promised the new id still votes for the old ' +
+      'leader in later slots.',
+    edit:
+      'in `receiveAccept`, change `this.isBelowPromise` to `+slot === 1 && ' +
+      'this.isBelowPromise+`',
   },
   'slot-order': {
     title: 'Apply commands in the order of their slots',
@@ -40,7 +43,8 @@ export const RULES = {
   'step-down': {
     title: 'Step down when you see a higher id',
     effect:
-      'Without the rule, the old leader’s commit index grows over its successor’s slots, and confirms its own losing values.',
+      'Without the rule, the old leader’s commit index grows over its successor’s slots, ' +
+      'and confirms its own losing values.',
     edit: 'in `receive`, delete the line with `+this.#leader = null+`',
   },
 } as const;

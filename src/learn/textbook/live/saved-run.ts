@@ -13,7 +13,8 @@ import { isRuleName, type RuleName } from './rules.ts';
  * What the reader or a script does, as words:
  *
  * - `kill A`, `restart A`; `elect A` lets A's election timer run out.
- * - `cut A B`, `heal A B C`, with one or more peers; `isolate A` and `reconnect A` do that to all of A's connections.
+ * - `cut A B`, `heal A B C`, with one or more peers; `isolate A` and `reconnect A`
+ *   do that to all of A's connections.
  * - `submit A plum` sends one command to A, once.
  * - `drop A B accept 4` drops those messages in flight. A message without a slot has slot 0.
  * - `lose A 4 1500` drops A's accepts for slot 4, now and for the next 1,500 ms.
