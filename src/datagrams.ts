@@ -29,6 +29,8 @@ import { type Fields, isRecord, type KnownServers, validateFields } from './vali
 
 /** The largest payload that UDP over IPv4 carries. */
 export const MAX_DATAGRAM_BYTES = 65_507;
+/** Only a message with a large batch of part II needs several datagrams. */
+export const MAX_MESSAGE_BYTES = 190_000;
 
 export function isPeerMessage(message: Message): message is PeerMessage {
   return Object.hasOwn(MESSAGE_SCHEMAS.peer, message.type);
@@ -51,15 +53,14 @@ export function isForClients(type: string): boolean {
  * The field `protocolVersion` of a message between servers, which defaults to 1. It increases when
  * servers gain commands that older ones cannot execute, or questions that they do not answer.
  */
-export const PROTOCOL_VERSION = 3;
+export const PROTOCOL_VERSION = 4;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true });
 
 /**
  * Encodes a message. Pass the cluster's name as `cluster` for a message to another server, and any
- * fields that are not part of the message as `extraFields`. Every valid message fits into one
- * datagram.
+ * fields that are not part of the message as `extraFields`.
  */
 export function encodeDatagram(
   seq: number,
@@ -104,10 +105,13 @@ export function decodeDatagram(
   return 'rejected' in parsed ? parsed : decodeFields(parsed.fields, uids, cluster);
 }
 
-/** Parses a datagram: the first step of `decodeDatagram`. */
-export function parseDatagram(bytes: Uint8Array): { readonly fields: DatagramFields } | Rejection {
-  if (bytes.length > MAX_DATAGRAM_BYTES) {
-    return rejection(`too long: expected at most ${MAX_DATAGRAM_BYTES} bytes, got ${bytes.length}`);
+/** Parses a datagram, or a reassembled message: the first step of `decodeDatagram`. */
+export function parseDatagram(
+  bytes: Uint8Array,
+  maxBytes = MAX_DATAGRAM_BYTES,
+): { readonly fields: DatagramFields } | Rejection {
+  if (bytes.length > maxBytes) {
+    return rejection(`too long: expected at most ${maxBytes} bytes, got ${bytes.length}`);
   }
   const fields = parseJson(bytes);
   if (fields === undefined) return rejection(describeInvalidJson(bytes));

@@ -32,7 +32,7 @@ export const FNV_PRIME = 0x01000193;
 /** Mixes a string and its length into a hash. Null hashes differently from the empty string. */
 export function mixText(hash: number, text: string | null): number {
   if (text === null) return mixNumber(hash, -1);
-  let mixed = hash;
+  let mixed = hash | 0; // a 32-bit integer, which keeps the loop fast
   for (let index = 0; index < text.length; index += 1) {
     mixed = Math.imul(mixed ^ text.charCodeAt(index), FNV_PRIME);
   }

@@ -7,6 +7,7 @@ import {
   type UpdateLink,
 } from './chain.ts';
 import type { ProposalId } from './composable-paxos.ts';
+import { encodedBytes } from './validation/encoded-bytes.ts';
 import { describeMismatch, withDescription, withExpectedText } from './validation/mismatch.ts';
 import {
   isEither,
@@ -180,16 +181,4 @@ export function validateStateFields(
   uids: KnownServers,
 ): string | null {
   return validateFields(fields, { ...CHAIN_SCHEMA, ...STATE_SCHEMA }, uids);
-}
-
-const encoder = new TextEncoder();
-const BEYOND_ASCII = /[\u0080-\uffff]/;
-/** Matches a quote, a backslash, or anything other than printable ASCII. */
-export const NEEDS_ESCAPE = /[^ !#-[\]-~]/;
-
-/** Returns the size of the data on the wire: the bytes of its JSON text in UTF-8. */
-export function encodedBytes(data: unknown): number {
-  if (typeof data === 'string' && !NEEDS_ESCAPE.test(data)) return data.length + '""'.length;
-  const text = JSON.stringify(data) ?? '';
-  return BEYOND_ASCII.test(text) ? encoder.encode(text).length : text.length;
 }

@@ -6,7 +6,7 @@
  * size of the old space is derived from the flags that set it.
  */
 import { totalmem } from 'node:os';
-import { getHeapStatistics } from 'node:v8';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
 const MIB = 2 ** 20;
 /** Without flags, the young generation takes less than a tenth of the heap. */
@@ -40,6 +40,14 @@ export function oldSpaceBytes({ flags, heapBytes, systemBytes } = readProcessLim
   const oldBytes =
     configuredBytes || Math.min(DEFAULT_OLD_SPACE_SHARE * heapBytes, heapBytes - youngBytes);
   return Math.floor(Math.min(oldBytes, heapBytes, systemBytes - NON_OLD_SPACE_BYTES));
+}
+
+/**
+ * Makes V8 collect garbage when the old space has grown by 30 %. By default it may wait until the
+ * space is four times as large as its live data. This affects the whole process.
+ */
+export function limitHeapGrowth(): void {
+  setFlagsFromString('--heap-growing-percent=30');
 }
 
 function readProcessLimits(): ProcessLimits {

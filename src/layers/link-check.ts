@@ -3,7 +3,7 @@
  * later value would be chosen. Links from the network and from the disk have been validated, so
  * only a layer can make such a link. `CheckedStorage` checks the rest of a state.
  */
-import type { Link, LinkId } from '../chain.ts';
+import type { Link } from '../chain.ts';
 import { layerError } from '../checked-storage.ts';
 import type { Uid } from '../composable-paxos.ts';
 import { isLink, isValue } from '../fields.ts';
@@ -15,19 +15,12 @@ import { type Check, describeMismatch, type KnownServers } from '../validation/m
 /** Returns the links beside the chain of `state` that may have changed since the last save. */
 export type KeptLinkFinder = (state: ServerState, lastState: ServerState | null) => Link[];
 
-const MAX_REMEMBERED_LINKS = 16;
-
 /** Checks one run of a server. */
 export class LinkCheck {
   readonly #founders: readonly Uid[];
   readonly #knownServers: () => KnownServers;
   readonly #findKeptLinks: KeptLinkFinder;
   #lastState: ServerState | null = null;
-  /**
-   * The JSON of recent valid links, by id. A link is checked again at each step, because a layer
-   * may mutate it, and comparing is much faster than validating.
-   */
-  readonly #validTexts = new Map<LinkId, string>();
 
   /** A server of part I keeps no chosen links, and so needs no `findKeptLinks`. */
   constructor(
@@ -59,25 +52,11 @@ export class LinkCheck {
     if (typeof event.value !== 'string') this.#check(isValue, toJson(event.value), 'link.update');
   }
 
-  /** Spares the link of a validated accept a second validation, unless a layer changes it. */
-  noteReceived(message: PeerMessage): void {
-    if (message.type !== 'accept') return;
-    this.#remember(message.proposalValue, JSON.stringify(message.proposalValue));
-  }
-
   #checkLink(link: Link): void {
-    const text = toJson(link);
-    if (text === this.#validTexts.get(link.id)) return;
-    this.#check(isLink, text, 'link');
-    this.#remember(link, text);
+    if (!isLink(link, this.#knownServers())) this.#check(isLink, toJson(link), 'link');
   }
 
-  #remember({ id }: Link, text: string): void {
-    if (this.#validTexts.size === MAX_REMEMBERED_LINKS) this.#validTexts.clear();
-    this.#validTexts.set(id, text);
-  }
-
-  /** Validates JSON, as a load does. JSON leaves out a field that is `undefined`, for example. */
+  /** Gives JSON the last word, as a load does. It leaves out an `undefined` field, for example. */
   #check(isValid: Check, json: string, path: string): void {
     const value: unknown = JSON.parse(json);
     const uids = this.#knownServers();

@@ -3,7 +3,7 @@
  *
  * Each instance chooses one link. That takes a round trip and a save at each server, however small
  * the link is. Meanwhile other changes arrive and wait. But a link need not be a single change: it
- * may be a *batch* of the queued changes, in arrival order, as many as fit into a datagram. The
+ * may be a *batch* of the queued changes, in arrival order, up to a limit in bytes. The
  * busier a server is, the more an instance carries. A change that finds the server idle is proposed
  * alone, at once.
  *
@@ -16,7 +16,8 @@
  * took effect earlier changes nothing. This layer only creates batches. `links.ts` applies them,
  * with or without the layer.
  *
- * Two rules bound a batch, besides the size of a datagram:
+ * A batch is as large as one value at most, unless a master finds that all peers and the network can
+ * take more. Two further rules bound it:
  *
  *   1. *A batch is a prefix of the queue, without gaps.* The replicated state records only the id
  *      of each server's last applied link. When a server finds the id of one of its queued links
@@ -29,16 +30,28 @@
  */
 
 import { type ClientLink, isUpdate, type Link, type LinkId, parseRequestId } from '../chain.ts';
+import type { Uid } from '../composable-paxos.ts';
 import type { Timer } from '../environment.ts';
-import { encodedBytes } from '../fields.ts';
+import { MAX_VALUE_BYTES } from '../fields.ts';
+import type { PeerMessage } from '../messages.ts';
 import type { Constructor, ReplicatedValue } from '../replicated-value.ts';
+import { RETRANSMIT_INTERVAL_MS } from '../resolution-strategy.ts';
 import type { UpdateQueue } from '../update-queue.ts';
+import { encodedBytes } from '../validation/encoded-bytes.ts';
 import { isGroup } from './groups.ts';
+import { budgetBytes, MEMORY_BUDGETS } from './machine/memory.ts';
 import { type BatchLink, isBatch } from './messages/links.ts';
-import { MAX_BATCH_BYTES, MAX_BATCH_LINKS, MIN_LINK_BYTES } from './messages/messages.ts';
+import { MAX_BATCH_LINKS, MIN_LINK_BYTES } from './messages/messages.ts';
 
 /** The time after which a master stops yielding. Under many reads, each yield takes long. */
 const MAX_YIELD_MS = 5;
+/** The first `PROTOCOL_VERSION` in which a batch may be larger than a value. */
+const LARGE_BATCHES_SINCE = 4;
+/** How long batches stay small after a retransmission, because a network may be losing packets. */
+const AFTER_RETRANSMISSION_MS = 60_000;
+/** How long they stay small after a message from a peer that lags by more than `MAX_LAG` links. */
+const AFTER_LAG_MS = 500;
+const MAX_LAG = 10;
 
 /** Proposes the front of the queue as one link. `Base` must include `UpdateQueue`. */
 export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
@@ -49,12 +62,20 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
     #isAfterBatch = false;
     /** True while the next link is being proposed. */
     #isProposing = false;
-    /** Whether a batch that this server proposed may still be chosen in the open instance. */
-    #hasProposed = false;
+    /** When this server first proposed in the open instance. That batch may still be chosen. */
+    #proposedAtMs: number | null = null;
+    #smallUntilMs = Number.NEGATIVE_INFINITY;
 
-    /** Maximum encoded size of a batch, in bytes. */
+    /**
+     * Maximum encoded size of a batch, in bytes. Without a master, every vote repeats the batch, and
+     * several large ones at once would overflow a receive buffer.
+     */
     protected get maxBatchBytes(): number {
-      return MAX_BATCH_BYTES;
+      const { clock, messenger } = this.environment;
+      const isUnderstood = messenger.allHaveVersion?.(LARGE_BATCHES_SINCE) ?? false;
+      const mayBeLarge = isUnderstood && this.isMaster && clock.now() >= this.#smallUntilMs;
+      const largeBytes = mayBeLarge ? budgetBytes(MEMORY_BUDGETS.batch, this.environment) : 0;
+      return Math.max(MAX_VALUE_BYTES, largeBytes);
     }
 
     override stop(): void {
@@ -63,7 +84,10 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
     }
 
     protected override advanced(link: Link | null): void {
-      this.#hasProposed = false;
+      const nowMs = this.environment.clock.now();
+      const wasSlow = nowMs - (this.#proposedAtMs ?? nowMs) >= RETRANSMIT_INTERVAL_MS;
+      if (wasSlow) this.#keepSmall(AFTER_RETRANSMISSION_MS);
+      this.#proposedAtMs = null;
       super.advanced(link);
       // The queue has removed its head only if that link was chosen alone.
       const latestId = this.chain.latestUpdateIds[this.uid];
@@ -71,6 +95,16 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
       for (let removed = 0; removed < count; removed += 1) this.removeChosenHead();
       this.#isAfterBatch = link !== null && (isBatch(link) || isGroup(link));
       if (this.waitingCount > 0) this.#startYielding();
+    }
+
+    /** A peer fetches one large batch per round trip, so it would never catch up with them. */
+    override receive(from: Uid, message: PeerMessage): void {
+      if (message.instanceNumber < this.instanceNumber - MAX_LAG) this.#keepSmall(AFTER_LAG_MS);
+      super.receive(from, message);
+    }
+
+    #keepSmall(durationMs: number): void {
+      this.#smallUntilMs = Math.max(this.#smallUntilMs, this.environment.clock.now() + durationMs);
     }
 
     protected override enqueue(link: ClientLink): void {
@@ -99,10 +133,11 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
 
     /** Whether the queue certainly holds a full batch. It encodes no link to find out. */
     get #fillsBatch(): boolean {
+      const { maxBatchBytes } = this;
       let bytes = 0;
       return this.queuedLinks.some((link) => {
         bytes += MIN_LINK_BYTES + (isUpdate(link) ? link.update.length : 0);
-        return bytes >= this.maxBatchBytes;
+        return bytes >= maxBatchBytes;
       });
     }
 
@@ -112,8 +147,8 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
       // servers. Once the request is chosen, each copy would end a batch (rule 1), so batches would
       // shrink just when the backlog is longest. So drop the copies first, but not while a batch
       // may still be chosen: `countDone` must find the last link of that batch in the queue.
-      if (!this.#hasProposed && !this.hasLeases) this.dropUnneeded(MAX_BATCH_LINKS);
-      this.#hasProposed = true;
+      if (this.#proposedAtMs === null && !this.hasLeases) this.dropUnneeded(MAX_BATCH_LINKS);
+      this.#proposedAtMs ??= this.environment.clock.now();
       this.#isProposing = true;
       super.lead();
       this.#isProposing = false;
@@ -150,7 +185,7 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
       // The size of the JSON array: its brackets, its links, and a comma after all but the last.
       let bytes = '[]'.length - ','.length;
       for (const link of this.queuedLinks) {
-        bytes += encodedBytes([link]) - '[]'.length + ','.length;
+        bytes += encodedBytes(link) + ','.length;
         if (bytes > maxBytes || this.reasonToDrop(link) !== null) break;
         const client = clientOf(link);
         if (client !== null && clients.has(client)) break;

@@ -90,6 +90,15 @@ export function ungroup(link: Link): readonly UpdateWithRequestId[] | null {
   return commands?.map((update, i) => ({ update, id, request: writeIdOf(request, i) })) ?? null;
 }
 
+/** Counts what `writesOf` returns, but reads only the first line of a group. */
+export function countWrites(link: Link): number {
+  let count = 0;
+  for (const update of unbatchLink(link).filter(isUpdate)) {
+    count += ('request' in update ? parseGroupSize(update.request, update.update) : null) ?? 1;
+  }
+  return count;
+}
+
 /** Returns the writes in a link, in order: also those in a batch, and those in a group. */
 export function writesOf(link: Link): readonly (UpdateLink | UpdateWithRequestId)[] {
   return unbatchLink(link)

@@ -12,6 +12,7 @@ export function messengerWith(messenger: Messenger, overrides: Partial<Messenger
     waitsFor: () => messenger.waitsFor?.() ?? [],
     olderThan: (minVersion) => messenger.olderThan?.(minVersion) ?? [],
     unheard: () => messenger.unheard?.() ?? [],
+    allHaveVersion: (minVersion) => messenger.allHaveVersion?.(minVersion) ?? false,
   };
   return { ...delegate, ...overrides };
 }

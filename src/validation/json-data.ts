@@ -85,14 +85,25 @@ export const TOO_DEEP = `is nested deeper than the limit of ${MAX_TEXT_DEPTH} le
 export function isNestedTooDeeply(text: string): boolean {
   if (text.length <= MAX_TEXT_DEPTH) return false;
   let depth = 0;
-  let isInString = false;
   for (let index = 0; index < text.length && depth <= MAX_TEXT_DEPTH; index += 1) {
     const character = text[index];
-    if (character === '"') isInString = !isInString;
-    else if (character === '\\') index += 1;
-    else if (isInString) continue;
+    if (character === '"') index = endOfString(text, index);
     else if (character === '[' || character === '{') depth += 1;
     else if (character === ']' || character === '}') depth -= 1;
   }
   return depth > MAX_TEXT_DEPTH;
+}
+
+/** Matches a part of a JSON string. The bound keeps a long string from overflowing the stack. */
+const STRING_PART = /[^"\\]*(?:\\.[^"\\]*){0,1000}/sy;
+
+/** Returns the index of the quote that closes the string at `start`, or else the text's end. */
+function endOfString(text: string, start: number): number {
+  let end = start + 1;
+  while (end < text.length - 1 && text[end] !== '"') {
+    STRING_PART.lastIndex = end;
+    STRING_PART.test(text);
+    end = STRING_PART.lastIndex;
+  }
+  return end;
 }

@@ -10,7 +10,7 @@ import {
   type RequestId,
 } from '../../src/chain.ts';
 import type { Drop } from '../../src/contracts.ts';
-import { encodedBytes } from '../../src/fields.ts';
+import { MAX_VALUE_BYTES } from '../../src/fields.ts';
 import { isShortEnough } from '../../src/io/udp/udp-messenger.ts';
 import { ClientAnswers } from '../../src/layers/clients/answers.ts';
 import type { RefusedReply } from '../../src/layers/clients/messages.ts';
@@ -29,15 +29,12 @@ import { KeyValue } from '../../src/store/machine/key-value.ts';
 import { MAX_LOCKS } from '../../src/store/machine/locks.ts';
 import { withKey } from '../../src/store/machine/sorted-map.ts';
 import { applyLink, isBatch, unbatchLink } from '../../src/store/messages/links.ts';
-import {
-  type AnsweredReply,
-  MAX_BATCH_BYTES,
-  MAX_PART_BYTES,
-} from '../../src/store/messages/messages.ts';
+import { type AnsweredReply, MAX_PART_BYTES } from '../../src/store/messages/messages.ts';
 import { LogReplica, MasterStoreReplica, StoreReplica } from '../../src/store/replicas.ts';
 import { Store } from '../../src/store/store.ts';
 import { decodeDatagram, encodeDatagram } from '../../src/trace/all-datagrams.ts';
 import { UpdateQueue } from '../../src/update-queue.ts';
+import { encodedBytes } from '../../src/validation/encoded-bytes.ts';
 import { longTest, quickOrLong } from '../support/extent.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
@@ -180,7 +177,7 @@ suite('A proposed batch', () => {
     for (let n = 0; n < 500; n += 1) server.request(n, 1, 'add n 1');
     const batch = unbatchLink(server.deliverPromise());
     assert.ok(batch.length > 3 * MAX_REMEMBERED_CLIENTS);
-    assert.ok(encodedBytes(batch) > MAX_BATCH_BYTES - 100);
+    assert.ok(encodedBytes(batch) > MAX_VALUE_BYTES - 100);
     server.deliverAccepted();
     assert.deepEqual(
       server.answers,
@@ -250,8 +247,8 @@ suite('A proposed batch', () => {
     const link = server.deliverPromise();
     assert.ok(isBatch(link));
     assert.equal(link.batch.length, 15);
-    assert.ok(encodedBytes(link.batch) <= MAX_BATCH_BYTES / 2);
-    assert.ok(triedSizes.some((bytes) => bytes > MAX_BATCH_BYTES / 2));
+    assert.ok(encodedBytes(link.batch) <= MAX_VALUE_BYTES / 2);
+    assert.ok(triedSizes.some((bytes) => bytes > MAX_VALUE_BYTES / 2));
 
     server.canCarry = (candidate) => !isBatch(candidate);
     server.deliverAccepted();
@@ -364,7 +361,7 @@ suite('A master whose batch has been chosen', () => {
   test('stops collecting when the batch is full', () => {
     const server = startMaster();
     const proposed = trickle(server, 0);
-    assert.ok(encodedBytes(server.lastSent('accept').proposalValue) > MAX_BATCH_BYTES - 100);
+    assert.ok(encodedBytes(server.lastSent('accept').proposalValue) > MAX_VALUE_BYTES - 100);
     assert.ok(server.replica.waitingCount < 1.5 * proposed);
   });
 

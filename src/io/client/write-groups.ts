@@ -1,9 +1,9 @@
 /** Collects the writes of one turn of the event loop, and sends them as groups: see `groups.ts`. */
 import { performance } from 'node:perf_hooks';
-import { encodedBytes } from '../../fields.ts';
 import { outcomeOfWrite } from '../../store/group-outcome.ts';
 import { formatGroup, MAX_GROUP_WRITES, writeIdOf } from '../../store/groups.ts';
 import { MAX_PART_BYTES } from '../../store/messages/messages.ts';
+import { encodedBytes } from '../../validation/encoded-bytes.ts';
 import type { Limits, PoolResult, WriteRequest } from './session-pool.ts';
 
 /** Writes that share one session, and so its timeout and its signal. */

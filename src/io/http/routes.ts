@@ -9,7 +9,7 @@
 
 import { readFileSync } from 'node:fs';
 import { quorumOf } from '../../composable-paxos.ts';
-import { encodedBytes, MAX_VALUE_BYTES } from '../../fields.ts';
+import { MAX_VALUE_BYTES } from '../../fields.ts';
 import { isKey, MAX_KEY_LENGTH } from '../../store/machine/commands.ts';
 import { DONE, NO_KEY, versionAfter } from '../../store/machine/key-value.ts';
 import { TRUNCATION_MARKER } from '../../store/machine/keys.ts';
@@ -17,6 +17,7 @@ import { MAX_LISTED_ENTRIES } from '../../store/machine/queries.ts';
 import { parseResult } from '../../store/machine/results.ts';
 import { quoteWord, splitWords } from '../../store/machine/state-machine.ts';
 import type { StatusReply } from '../../store/messages/messages.ts';
+import { encodedBytes } from '../../validation/encoded-bytes.ts';
 import type { HttpResponse, RequestContext } from './context.ts';
 import { HttpError } from './http-error.ts';
 import { deleteLock, getLock, isLockConflict, parseFence, postLock } from './lock-routes.ts';

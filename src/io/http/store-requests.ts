@@ -2,10 +2,11 @@
 
 import { performance } from 'node:perf_hooks';
 import { parseRequestId } from '../../chain.ts';
-import { encodedBytes, fitsValueLimit, MAX_VALUE_BYTES } from '../../fields.ts';
+import { fitsValueLimit, MAX_VALUE_BYTES } from '../../fields.ts';
 import type { SessionRequest } from '../../layers/clients/session.ts';
 import { hashCommand } from '../../store/client-table.ts';
 import type { FoundReply } from '../../store/messages/messages.ts';
+import { encodedBytes } from '../../validation/encoded-bytes.ts';
 import { COPY_WARNING } from '../client/refusal-text.ts';
 import type { PoolResult, WriteRequest } from '../client/session-pool.ts';
 import type { HttpResponse, RequestContext, ServedReplica } from './context.ts';

@@ -12,16 +12,21 @@
  * retransmission is therefore always sent in fragments, and under the number of its original: it
  * fills the gaps between the fragments that have arrived.
  *
+ * A large batch fits into no datagram. It goes in a few long fragments if such a probe has arrived.
+ *
  * Support for fragments and probes is optional. A peer therefore gets whole messages unless it has
  * recently sent a fragment, a probe or an acknowledgement.
  *
  * Clients that wait for replies use the same protocol. A server sends fragments to a client only if
  * that client has sent it a fragment or a probe.
  */
+import { MAX_MESSAGE_BYTES } from '../../datagrams.ts';
 import type { OnSendError } from './open-socket.ts';
 
 /** The 1,280-byte MTU that IPv6 guarantees, minus room for IP and UDP headers, and the seal. */
 export const SAFE_DATAGRAM_BYTES = 1_100;
+/** The largest payload of UDP, minus room for the seal. */
+const LONG_DATAGRAM_BYTES = 65_000;
 /** The first byte gives the kind of datagram. A JSON message never begins with these bytes. */
 const FRAGMENT = 1;
 const PROBE = 2;
@@ -47,12 +52,13 @@ const SLOW_PROBE_INTERVAL_MS = 10_000;
 const PROBE_RESULT_TTL_MS = 5_000;
 /** After this much silence a peer may have restarted, with or without support for fragments. */
 const SILENCE_MS = 1_000;
-/** The maximum number of fragments per message. The longest valid message needs fewer. */
-const MAX_FRAGMENTS = 64;
+const MAX_FRAGMENTS = Math.ceil(MAX_MESSAGE_BYTES / PAYLOAD_BYTES);
 /** The maximum number of incomplete messages kept for each sender. */
 const MAX_INCOMPLETE = 8;
 /** The number of long messages to each peer whose retransmissions are recognised. */
 const MAX_REMEMBERED = 4;
+/** Fewer fragments than any receive buffer holds. */
+const ROTATION_FRAGMENTS = 48;
 const COMMA = 0x2c;
 
 interface Header {
@@ -74,7 +80,14 @@ interface Peer {
   /** The fragments received so far, by message number. */
   readonly incomplete: Map<number, (Uint8Array | undefined)[]>;
   /** The latest long messages to the peer, oldest first. */
-  readonly sent: { readonly message: Uint8Array; readonly number: number }[];
+  readonly sent: SentMessage[];
+}
+
+interface SentMessage {
+  readonly message: Uint8Array;
+  /** The number of its short fragments, and how often they were sent. */
+  readonly number: number;
+  splitCount: number;
 }
 
 /** The datagrams that carry a message, and an optional probe whose loss is not an error. */
@@ -152,16 +165,23 @@ export class Fragmenter {
     const peer = this.#getOrAddPeer(to);
     const now = this.#now();
     const supportsFragments = now < peer.supportSeenAtMs + SUPPORT_TTL_MS;
-    const fitsPath = length <= peer.maxAckedBytes && now < peer.maxAckedAtMs + PROBE_RESULT_TTL_MS;
-    const { isRetransmission } = this.#numberOf(peer, message);
-    if (supportsFragments && fitsPath && !isRetransmission) return whole;
-    const datagrams = supportsFragments ? this.splitIntoFragments(to, message) : whole.datagrams;
+    const pathBytes = now < peer.maxAckedAtMs + PROBE_RESULT_TTL_MS ? peer.maxAckedBytes : 0;
+    const probeBytes = Math.min(length, LONG_DATAGRAM_BYTES);
+    const isTooLong = length > LONG_DATAGRAM_BYTES;
+    const isRetransmission = findOriginal(peer, message) !== undefined;
+    this.#remember(peer, message);
+    if (supportsFragments && probeBytes <= pathBytes && !isRetransmission) {
+      if (!isTooLong) return whole;
+      return { datagrams: split(message, this.#newNumber(), probeBytes), probe: null };
+    }
+    const isSplit = supportsFragments || isTooLong;
+    const datagrams = isSplit ? this.splitIntoFragments(to, message) : whole.datagrams;
     const probeIntervalMs = supportsFragments ? PROBE_INTERVAL_MS : SLOW_PROBE_INTERVAL_MS;
     if (now < peer.probedAtMs + probeIntervalMs) return { datagrams, probe: null };
     peer.probedAtMs = now;
     // A short probe fits any network, so it tests only whether the peer still supports probes.
     const isSupportRecent = now < peer.supportSeenAtMs + SUPPORT_TTL_MS / 2;
-    const payload = new Uint8Array(isSupportRecent ? length - HEADER_BYTES : 0);
+    const payload = new Uint8Array(isSupportRecent ? probeBytes - HEADER_BYTES : 0);
     return { datagrams, probe: withHeader({ kind: PROBE }, payload) };
   }
 
@@ -192,24 +212,31 @@ export class Fragmenter {
     return { whole: null, answer: null };
   }
 
-  /** Splits a message into fragments, whether or not the receiver supports them. */
+  /**
+   * Splits a message into short fragments, whether or not the receiver supports them. A full receive
+   * buffer loses the end of a burst, so each retransmission begins at another fragment.
+   */
   splitIntoFragments(to: string, message: Uint8Array): readonly Uint8Array[] {
-    const { number } = this.#numberOf(this.#getOrAddPeer(to), message);
-    const count = Math.ceil(message.length / PAYLOAD_BYTES);
-    return Array.from({ length: count }, (_, index) => {
-      const fragment = message.subarray(index * PAYLOAD_BYTES, (index + 1) * PAYLOAD_BYTES);
-      return withHeader({ kind: FRAGMENT, number, index, count }, fragment);
-    });
+    const sent = this.#remember(this.#getOrAddPeer(to), message);
+    const fragments = split(message, sent.number, SAFE_DATAGRAM_BYTES);
+    const first = (sent.splitCount * ROTATION_FRAGMENTS) % fragments.length;
+    sent.splitCount += 1;
+    return [...fragments.slice(first), ...fragments.slice(0, first)];
   }
 
-  /** Returns the number of a message's original, or else gives the message a new one. */
-  #numberOf({ sent }: Peer, message: Uint8Array): { number: number; isRetransmission: boolean } {
-    const original = sent.find((earlier) => differOnlyInSeq(earlier.message, message));
-    if (original !== undefined) return { number: original.number, isRetransmission: true };
+  /** Returns the record of a message's original, or else makes a new one. */
+  #remember(peer: Peer, message: Uint8Array): SentMessage {
+    const original = findOriginal(peer, message);
+    if (original !== undefined) return original;
+    const sent = { message, number: this.#newNumber(), splitCount: 0 };
+    peer.sent.push(sent);
+    if (peer.sent.length > MAX_REMEMBERED) peer.sent.shift();
+    return sent;
+  }
+
+  #newNumber(): number {
     this.#messageNumber = (this.#messageNumber + 1) % 2 ** 32;
-    sent.push({ message, number: this.#messageNumber });
-    if (sent.length > MAX_REMEMBERED) sent.shift();
-    return { number: this.#messageNumber, isRetransmission: false };
+    return this.#messageNumber;
   }
 
   #getOrAddPeer(name: string): Peer {
@@ -236,6 +263,24 @@ export class Fragmenter {
 export function isFragmentationDatagram(datagram: Uint8Array): boolean {
   const kind = datagram[0] ?? 0;
   return kind >= FRAGMENT && kind <= PROBE_ACK && datagram.length >= HEADER_BYTES;
+}
+
+/** Tests for a fragment of a large batch, which only a server sends. */
+export function isLongFragment(datagram: Uint8Array): boolean {
+  return datagram[0] === FRAGMENT && datagram.length > SAFE_DATAGRAM_BYTES;
+}
+
+function split(message: Uint8Array, number: number, datagramBytes: number): Uint8Array[] {
+  const payloadBytes = datagramBytes - HEADER_BYTES;
+  const count = Math.ceil(message.length / payloadBytes);
+  return Array.from({ length: count }, (_, index) => {
+    const fragment = message.subarray(index * payloadBytes, (index + 1) * payloadBytes);
+    return withHeader({ kind: FRAGMENT, number, index, count }, fragment);
+  });
+}
+
+function findOriginal({ sent }: Peer, message: Uint8Array): SentMessage | undefined {
+  return sent.find((earlier) => differOnlyInSeq(earlier.message, message));
 }
 
 /**
@@ -274,7 +319,8 @@ function addFragment(
   count: number,
   fragment: Uint8Array,
 ): Uint8Array | null {
-  if (index >= count || count > MAX_FRAGMENTS || fragment.length > SAFE_DATAGRAM_BYTES) return null;
+  const isTooLong = count > MAX_FRAGMENTS || (count - 1) * fragment.length > MAX_MESSAGE_BYTES;
+  if (index >= count || isTooLong) return null;
   const fragments = incomplete.get(messageNumber) ?? new Array(count).fill(undefined);
   if (fragments.length !== count) return null;
   fragments[index] = fragment;

@@ -90,16 +90,22 @@ export class MemberTracker {
    * call that found such peers, returns an empty list.
    */
   unheard(): readonly Uid[] {
-    const members = this.#members;
-    const serverUids =
-      members === null ? [...this.#configuredAddresses.keys()] : Object.keys(members);
-    const silentPeers = serverUids.filter(
-      (uid) => uid !== this.#uid && !this.#peerVersions.has(uid),
-    );
+    const silentPeers = this.#peers.filter((uid) => !this.#peerVersions.has(uid));
     if (silentPeers.length === 0) return [];
     this.#firstAskedAtMs ??= performance.now();
     if (performance.now() > this.#firstAskedAtMs + ANSWER_TIMEOUT_MS) return [];
     return silentPeers;
+  }
+
+  /** Tests whether every peer is known to have at least `minVersion`. */
+  allHaveVersion(minVersion: number): boolean {
+    return this.#peers.every((uid) => (this.#peerVersions.get(uid) ?? 0) >= minVersion);
+  }
+
+  get #peers(): readonly Uid[] {
+    const members = this.#members;
+    const uids = members === null ? [...this.#configuredAddresses.keys()] : Object.keys(members);
+    return uids.filter((uid) => uid !== this.#uid);
   }
 
   recordProtocolVersion(peer: Uid, version: number): void {

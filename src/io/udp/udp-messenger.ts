@@ -17,13 +17,14 @@ import {
   isClientMessage,
   isPeerMessage,
   MAX_DATAGRAM_BYTES,
+  MAX_MESSAGE_BYTES,
   PROTOCOL_VERSION,
   parseDatagram,
   schemaOf,
   validateClusterName,
 } from '../../datagrams.ts';
 import type { ClientAddress, Messenger } from '../../environment.ts';
-import { encodedBytes, isClusterName } from '../../fields.ts';
+import { isClusterName } from '../../fields.ts';
 import { provisionalRefusal, refusalWhileWaiting } from '../../layers/clients/messages.ts';
 import type { LinkCheck } from '../../layers/link-check.ts';
 import {
@@ -32,6 +33,7 @@ import {
 } from '../../layers/lost-disk/storage-id-claims.ts';
 import type { StorageMessage } from '../../layers/lost-disk/vouching.ts';
 import type { ClientMessage, PeerMessage, Reply } from '../../messages.ts';
+import { encodedBytes } from '../../validation/encoded-bytes.ts';
 import type { KnownServers } from '../../validation/shapes.ts';
 import { EXTENSION_REQUEST_REFUSALS } from '../cli/extensions.ts';
 import { describeError, errorCodeOf, Failure, UsageError } from '../cli/failure.ts';
@@ -117,7 +119,7 @@ export class UdpMessenger implements Messenger {
       return this.#reject(source, rejected);
     }
     const { peer, body } = arrival;
-    const parsed = parseDatagram(body);
+    const parsed = parseDatagram(body, peer === null ? MAX_DATAGRAM_BYTES : MAX_MESSAGE_BYTES);
     if ('rejected' in parsed) {
       if (peer !== null && isSealed(body)) this.#warn({ kind: 'other key', peer });
       return this.#reject(arrival.source, isSealed(body) ? NO_KEY_REASON : parsed.rejected);
@@ -165,7 +167,6 @@ export class UdpMessenger implements Messenger {
     }
     this.#rejectionStreaks.end(peer);
     this.#turns.trace({ event: 'receive', from: peer, seq, message });
-    this.#linkCheck?.noteReceived(message);
     receiver.receive(peer, message);
   }
 
@@ -308,6 +309,10 @@ export class UdpMessenger implements Messenger {
 
   unheard(): readonly Uid[] {
     return this.#tracker?.unheard() ?? [];
+  }
+
+  allHaveVersion(minVersion: number): boolean {
+    return this.#tracker?.allHaveVersion(minVersion) ?? false;
   }
 
   get #isWaiting(): boolean {

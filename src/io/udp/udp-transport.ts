@@ -14,7 +14,7 @@ import { describeError, errorCodeOf } from '../cli/failure.ts';
 import { type Address, type Cluster, formatAddress, isLoopback, splitAddress } from '../cluster.ts';
 import { AddressBook, type AddressBookOptions } from './address-book.ts';
 import { type Envelope, isClientName, type RejectedDatagram } from './envelope.ts';
-import { Fragmenter, isFragmentationDatagram } from './fragmentation.ts';
+import { Fragmenter, isFragmentationDatagram, isLongFragment } from './fragmentation.ts';
 import {
   describeBindError,
   type Family,
@@ -209,6 +209,7 @@ export class UdpTransport {
     const { body, peer, client } = arrival;
     const isServer = this.#options.own !== undefined;
     if (peer === null && !(isServer && isFragmentationDatagram(body))) return arrival;
+    if (peer === null && isLongFragment(body)) return null; // it would only take up memory
     const { whole, answer } =
       peer === null
         ? this.#clientFragmenter.receive(client, body)

@@ -3,9 +3,9 @@
  * the same command. If it gets into the log twice, through two leaders, every server skips the copy.
  */
 import type { ClientAddress } from '../../environment.ts';
-import { encodedBytes } from '../../fields.ts';
 import { provisionalRefusal, type RefusedReply } from '../../layers/clients/messages.ts';
 import type { ClientMessage, Reply } from '../../messages.ts';
+import { encodedBytes } from '../../validation/encoded-bytes.ts';
 import type { Command, LogServer, Slot } from './textbook-log.ts';
 
 /** Lamport's α: how many slots a leader may use beyond its commit index. */

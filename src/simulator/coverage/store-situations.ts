@@ -2,13 +2,13 @@
 
 import { askerOf } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { encodedBytes } from '../../fields.ts';
 import { formatResult } from '../../store/machine/results.ts';
 import { parseSafeInteger } from '../../store/machine/state-machine.ts';
 import { isBatch } from '../../store/messages/links.ts';
 import { STORE_REASON } from '../../store/messages/reasons.ts';
 import type { StoreOperation } from '../../trace/checker/store-history.ts';
 import type { EventOf } from '../../trace/events.ts';
+import { encodedBytes } from '../../validation/encoded-bytes.ts';
 import { SMALL_BATCH_BYTES } from '../world/replicas.ts';
 import { hasInstalledSnapshot, isImmediateReply, type RunRecord } from './run-record.ts';
 import { always, type PredicateTable, SituationCounter, situationNames } from './situations.ts';

@@ -397,10 +397,7 @@ export class Machine {
       }
       this.trace({ event: 'receive', from, seq, message });
       if (isClientMessage(message)) this.#replica?.receiveFromClient(client, message);
-      else if (from !== null && isPeerMessage(message)) {
-        this.#linkCheck?.noteReceived(message); // it was checked when it was sent
-        this.#replica?.receive(from, message);
-      }
+      else if (from !== null && isPeerMessage(message)) this.#replica?.receive(from, message);
     });
   }
 

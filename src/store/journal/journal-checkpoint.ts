@@ -89,7 +89,7 @@ function* changesToFill(container: object, maxLength: number): Generator<object,
     const isSplit = isLarge(value);
     const entry = isSplit ? emptyLike(value) : value;
     batch.push([`${key}`, entry]);
-    length += (isList ? 0 : `${key}`.length) + (JSON.stringify(entry)?.length ?? 0);
+    length += (isList ? 0 : `${key}`.length) + estimatedLength(entry, maxLength);
     if (isSplit || length >= maxLength) yield flush();
     if (!isSplit) continue;
     for (const change of changesToFill(value, maxLength)) yield { in: { [key]: change } };

@@ -26,6 +26,7 @@
  * A journal can be larger than the largest buffer, so it is read in chunks.
  */
 
+import CRC32 from 'crc-32';
 import { checkVersion } from '../../validation/format-version.ts';
 import { isNestedTooDeeply, TOO_DEEP } from '../../validation/json-data.ts';
 
@@ -354,21 +355,8 @@ function parseLine(line: Uint8Array, expected: ExpectedLine): ParsedLine | null 
 
 /** Computes CRC-32, as in zip files, continuing from `previousChecksum`. */
 function crc32(bytes: Uint8Array, previousChecksum: number): number {
-  let crc = ~previousChecksum;
-  for (let index = 0; index < bytes.length; index += 1) {
-    crc = (CRC_TABLE[(crc ^ (bytes[index] ?? 0)) & 0xff] ?? 0) ^ (crc >>> 8);
-  }
-  return ~crc >>> 0;
+  return CRC32.buf(bytes, previousChecksum) >>> 0;
 }
-
-/** The generator polynomial of CRC-32, with its bits reversed. */
-const CRC_POLYNOMIAL = 0xedb88320;
-const CRC_TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte;
-  for (let bit = 0; bit < 8; bit += 1)
-    crc = (crc & 1) === 0 ? crc >>> 1 : (crc >>> 1) ^ CRC_POLYNOMIAL;
-  return crc;
-});
 
 function formatChecksum(checksum: number): string {
   return checksum.toString(16).padStart(CHECKSUM_DIGITS, '0');

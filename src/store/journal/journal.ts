@@ -45,9 +45,19 @@ export const JOURNAL_LIMIT_BYTES = 1_000_000;
 /** A large checkpoint is costly to write, so it raises the limit to this many times its size. */
 const LIMIT_IN_CHECKPOINTS = 8;
 /** The highest raised limit. It bounds the time that a restart spends on replaying changes. */
-const MAX_JOURNAL_LIMIT_BYTES = 32_000_000;
+const MAX_JOURNAL_LIMIT_BYTES = 160_000_000;
+/** The same for the bytes outside of long strings, which take far longer to replay. */
+const MAX_STRUCTURE_BYTES = 32_000_000;
+const MIN_LONG_STRING_LENGTH = 1_000;
+/** A journal that is this full is replaced as soon as the state has a new snapshot. */
+const EARLY_FULLNESS = 1 / 2;
 /** The bytes of a new journal that each save writes: about a millisecond of work. */
 const PIECE_BYTES = 64_000;
+/**
+ * Until a new journal has caught up, each line is written twice. So a line that is longer than a
+ * piece makes the piece grow by this many times its length.
+ */
+const PIECES_PER_LONG_LINE = 4;
 /**
  * A change that adds more items than this to nested lists (such as the log) is written as a new
  * checkpoint, which has short lines. As one line, it could exceed V8's maximum string length.
@@ -91,6 +101,8 @@ export class Journal {
   #encoder = new JournalLineEncoder();
   /** The size of the checkpoint at the start of the journal. */
   #checkpointBytes = 0;
+  /** The bytes of long strings in the lines that this run has appended to the journal. */
+  #longStringBytes = 0;
   /** The new journal that is being written to replace this one, if any. */
   #next: NextJournal | null = null;
   #lastLoadedLine: Uint8Array = new Uint8Array();
@@ -105,7 +117,15 @@ export class Journal {
 
   get #limitBytes(): number {
     const raisedBytes = Math.max(JOURNAL_LIMIT_BYTES, LIMIT_IN_CHECKPOINTS * this.#checkpointBytes);
-    return this.#fixedLimitBytes ?? Math.min(raisedBytes, MAX_JOURNAL_LIMIT_BYTES);
+    const limitBytes = this.#fixedLimitBytes ?? Math.min(raisedBytes, MAX_JOURNAL_LIMIT_BYTES);
+    return Math.max(limitBytes, this.#checkpointBytes);
+  }
+
+  /** The share of the nearer limit that the appended changes have reached. */
+  get #fullness(): number {
+    const bytes = this.#encoder.bytes - this.#checkpointBytes;
+    const maxStructureBytes = Math.max(MAX_STRUCTURE_BYTES, this.#checkpointBytes);
+    return Math.max(bytes / this.#limitBytes, (bytes - this.#longStringBytes) / maxStructureBytes);
   }
 
   /**
@@ -150,16 +170,20 @@ export class Journal {
     if (change === 'rewrite' || (change !== null && this.#isTooLarge(change))) {
       return { line: null, piece: this.#writeFullCheckpoint(state) };
     }
-    const thresholdBytes = Math.max(this.#limitBytes, this.#checkpointBytes);
     const body = withCopies((change ?? {}) as RecordChange, before as ServerState);
     const line = this.#encoder.encode(body);
-    if (line.length > thresholdBytes)
+    if (line.length > this.#limitBytes)
       return { line: null, piece: this.#writeFullCheckpoint(state) };
-    const needsCompaction = this.#encoder.bytes - this.#checkpointBytes > thresholdBytes;
+    this.#longStringBytes += longStringBytes(body);
+    // A new snapshot has just replaced most of the log, so a checkpoint is now at its smallest.
+    const hasNewSnapshot = snapshotOf(state) !== snapshotOf(before as ServerState);
+    const mayBeEarly = hasNewSnapshot && this.#fixedLimitBytes === undefined;
+    const needsCompaction = this.#fullness > (mayBeEarly ? EARLY_FULLNESS : 1);
     this.#next?.add(body);
     // This change is also queued for the new journal. Each piece must therefore be longer than the
     // line, or the new journal would never catch up.
-    const maxBytes = this.#pieceBytes + (this.#next === null ? 0 : line.length);
+    const lineBytes = line.length * (line.length > PIECE_BYTES ? PIECES_PER_LONG_LINE : 1);
+    const maxBytes = this.#pieceBytes + (this.#next === null ? 0 : lineBytes);
     if (this.#next === null && needsCompaction)
       this.#next = new NextJournal(state, this.#pieceBytes);
     return { line, piece: this.#next === null ? null : this.#writePiece(this.#next, maxBytes) };
@@ -188,9 +212,21 @@ export class Journal {
     this.#encoder = next.encoder;
     this.#version = JOURNAL_VERSION;
     this.#checkpointBytes = next.checkpointBytes;
+    this.#longStringBytes = 0;
     this.#next = null;
     return piece;
   }
+}
+
+/** Adds up the long strings in a value, as JSON. */
+function longStringBytes(value: unknown): number {
+  if (typeof value === 'string') return value.length < MIN_LONG_STRING_LENGTH ? 0 : value.length;
+  if (typeof value !== 'object' || value === null) return 0;
+  return Object.values(value).reduce((sum: number, part) => sum + longStringBytes(part), 0);
+}
+
+function snapshotOf({ kept }: ServerState): unknown {
+  return isRecord(kept) ? kept['snapshot'] : undefined;
 }
 
 /** A journal under construction: a checkpoint, followed by the changes made since it was taken. */

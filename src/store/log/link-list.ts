@@ -8,7 +8,7 @@
  * Compaction drops whole blocks, so a block is also limited in bytes.
  */
 import type { Link } from '../../chain.ts';
-import { encodedBytes } from '../../fields.ts';
+import { encodedBytes } from '../../validation/encoded-bytes.ts';
 import { commandBytes } from '../machine/memory.ts';
 
 type Block = readonly Link[];

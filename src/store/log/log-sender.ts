@@ -12,10 +12,10 @@
 
 import type { Link } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { encodedBytes } from '../../fields.ts';
 import type { PeerMessage, SyncRequest } from '../../messages.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 import type { CatchUp } from '../../sync-strategy.ts';
+import { encodedBytes } from '../../validation/encoded-bytes.ts';
 import { MIN_LINK_BYTES, type SnapshotRequest } from '../messages/messages.ts';
 import type { Log } from './log.ts';
 import { chunkAt, partAt, snapshotTextLength } from './snapshot.ts';

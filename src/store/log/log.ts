@@ -33,6 +33,7 @@ import { isLink } from '../../fields.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 import { FatalStateError } from '../../validation/cluster-check.ts';
 import { isRecord } from '../../validation/shapes.ts';
+import { countWrites } from '../groups.ts';
 import { budgetBytes, LINK_BYTES, MEMORY_BUDGETS } from '../machine/memory.ts';
 import type {} from '../messages/events.ts'; // declares the events that it traces
 import { applyLink } from '../messages/links.ts';
@@ -60,22 +61,22 @@ export const KEEP_LINKS = 10_000;
  * the last block, and compares the list of blocks, so both should be short.
  */
 const BLOCK_COUNT = 400;
-/** A block is also full when it has this share of `keepBytes`: by default, a full batch or two. */
-const BLOCK_SHARE_OF_BYTES = 1 / 100;
+/** A block is also full when it has this share of `keepBytes`: by default, about a full batch. */
+const BLOCK_SHARE_OF_BYTES = 1 / 20;
 
 /** Compaction starts when the log is this many times as large as what compaction keeps. */
 const COMPACTION_FACTOR = 2;
+/** With long writes, the log may grow to this many times the size of the snapshot. */
+const SPARE_IN_SNAPSHOTS = 4;
 /** Replaces `COMPACTION_FACTOR` while a peer downloads the snapshot, so that it can finish. */
 const COMPACTION_FACTOR_DURING_DOWNLOAD = 4;
 /** Even a tiny snapshot takes several round trips. This leaves room for the links of that time. */
 const MIN_DOWNLOAD_TARGET_BYTES = 250_000;
-/** At this multiple of its target size, the log is *overloaded*: compaction is not keeping up. */
-const OVERLOAD_FACTOR = 3;
 /**
- * While the log is overloaded, each byte of new links makes the server write this many characters
- * of the snapshot.
+ * Each byte of new links makes the server write this many characters of the snapshot. Otherwise
+ * large links could outpace the writer, and exhaust the memory.
  */
-const CHARACTERS_PER_NEW_BYTE = 2;
+const CHARACTERS_PER_NEW_BYTE = 4;
 
 /** How many characters of a snapshot are written in one turn: about a millisecond's work. */
 const CHARACTERS_PER_STEP = 64_000;
@@ -106,6 +107,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     #writeTimer: Timer | null = null;
     /** The saved prefix of the snapshot that is being written; null if there is none. */
     #partialSnapshot: Snapshot | null = null;
+    #writesSinceSnapshot = 0;
     #isRunning = false;
 
     /** The number of recent links that compaction keeps, unless they exceed `keepBytes`. */
@@ -178,7 +180,9 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     }
 
     /** Applies the link chosen in this instance. Also called during replay at startup. */
-    protected apply(_link: Link, _instanceNumber: number): void {}
+    protected apply(link: Link, _instanceNumber: number): void {
+      this.#writesSinceSnapshot += countWrites(link);
+    }
 
     /**
      * Traces the results (`answers`) of the commands applied in an instance. `requests` has the
@@ -292,6 +296,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       state.use();
       this.#snapshot = snapshot;
       this.#links = this.#createLinkList();
+      this.#writesSinceSnapshot = 0;
       this.jump(snapshot.instanceNumber, chain);
     }
 
@@ -304,17 +309,14 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       const { isSnapshotNeededByPeer } = this;
       const factor = isSnapshotNeededByPeer ? COMPACTION_FACTOR_DURING_DOWNLOAD : COMPACTION_FACTOR;
       const { length, bytes } = this.#links;
-      if (bytes >= factor * this.#targetBytes(this.keepBytes)) return true;
+      if (bytes >= Math.max(factor * this.#targetBytes(this.keepBytes), this.#spareBytes))
+        return true;
       if (length < factor * this.keepLinks) return false;
       if (!isSnapshotNeededByPeer) return true;
       // A larger snapshot takes longer to download, so no fixed number of links is enough. But
       // once the links far outweigh the snapshot, the peer is better off with a new snapshot.
       const heapBytes = bytes + length * LINK_BYTES; // a small link is mostly overhead
       return heapBytes >= factor * this.#targetBytes(MIN_DOWNLOAD_TARGET_BYTES);
-    }
-
-    get #isOverloaded(): boolean {
-      return this.#links.bytes >= OVERLOAD_FACTOR * this.#targetBytes(this.keepBytes);
     }
 
     /**
@@ -325,9 +327,20 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return Math.max(minBytes, snapshotTextLength(this.#snapshot) / COMPACTION_FACTOR);
     }
 
+    /**
+     * Long writes would have a server write a snapshot for every few hundred of them. So they may
+     * fill spare memory first. Short ones may not: a restart would take long to apply them all.
+     */
+    get #spareBytes(): number {
+      if (this.#writesSinceSnapshot >= this.keepLinks) return 0;
+      const wantedBytes = SPARE_IN_SNAPSHOTS * snapshotTextLength(this.#snapshot);
+      return Math.min(wantedBytes, budgetBytes(MEMORY_BUDGETS.spareLinks, this.environment));
+    }
+
     /** Takes a snapshot, which is written in later turns. */
     #startSnapshot(): void {
       if (this.#writeTimer !== null) return;
+      this.#writesSinceSnapshot = 0;
       const { stateDigest } = this;
       this.#scheduleWriteStep(
         new SnapshotWriter(this.takeSnapshot(), this.partLength),
@@ -338,12 +351,9 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
     #scheduleWriteStep(writer: SnapshotWriter, digest: string): void {
       const bytesBefore = this.#links.bytes;
       this.#writeTimer = this.environment.clock.after(STEP_PAUSE_MS, () => {
-        // Write more under overload. Otherwise large links could outpace the writer and exhaust the
-        // memory.
-        const newBytes = this.#isOverloaded ? this.#links.bytes - bytesBefore : 0;
-        const snapshot = writer.write(
-          Math.max(this.charactersPerStep, CHARACTERS_PER_NEW_BYTE * newBytes),
-        );
+        const neededLength = CHARACTERS_PER_NEW_BYTE * (this.#links.bytes - bytesBefore);
+        const isOutpaced = neededLength > CHARACTERS_PER_STEP;
+        const snapshot = writer.write(isOutpaced ? neededLength : this.charactersPerStep);
         if (snapshot === null || this.#partialSnapshot !== null) {
           // Save the text written so far. A snapshot that needs only one step skips this.
           this.#partialSnapshot = snapshot ?? writer.writtenPrefix;

@@ -400,8 +400,7 @@ function estimateGrowthPerChange(partTexts: Words, state: KeyValueState): readon
 
 /** Returns the bytes that a `set` or a `delete` adds; negative if it frees some. */
 function growthOfChange([verb, key = '', value = '']: Words, { keys }: KeyValueState): number {
-  const current = keys.get(key);
-  const oldBytes = current === undefined ? 0 : entryBytes(key, current.value);
+  const oldBytes = keys.get(key)?.bytes ?? 0;
   return (verb === 'set' ? entryBytes(key, value) : 0) - oldBytes;
 }
 

@@ -34,6 +34,8 @@ export interface KeyEntry {
   readonly version: string;
   /** What the entry adds to the digest. */
   readonly hash: number;
+  /** What the entry adds to the estimated memory use. */
+  readonly bytes: number;
 }
 
 export class Keys {
@@ -167,9 +169,10 @@ export class Keys {
   }
 
   #put(key: string, value: string, version: string): void {
-    const hash = this.#digest.add(key, `${version} ${value}`);
-    this.#entries = withKey(this.#entries, key, { value, version, hash });
-    this.#bytes += entryBytes(key, value);
+    const hash = this.#digest.add(key, version, ' ', value);
+    const bytes = entryBytes(key, value);
+    this.#entries = withKey(this.#entries, key, { value, version, hash, bytes });
+    this.#bytes += bytes;
   }
 
   /**
@@ -180,7 +183,7 @@ export class Keys {
     const entry = this.get(key);
     if (entry === undefined) return false;
     this.#digest.subtract(entry.hash);
-    this.#bytes -= entryBytes(key, entry.value);
+    this.#bytes -= entry.bytes;
     return true;
   }
 }

@@ -14,7 +14,8 @@
  */
 import { isUpdate, type Link, unbatchLink } from '../../chain.ts';
 import type { LayerEnvironment } from '../../environment.ts';
-import { MAX_VALUE_BYTES, NEEDS_ESCAPE } from '../../fields.ts';
+import { borrowUtf8, NEEDS_ESCAPE, sumOfWidths } from '../../validation/encoded-bytes.ts';
+import { MAX_BATCH_BYTES } from '../messages/messages.ts';
 
 /** A share of the process's memory. */
 interface Share {
@@ -28,8 +29,12 @@ export const MEMORY_BUDGETS = {
   state: { fraction: 1 / 8, maxBytes: 500_000_000 },
   /** The links that compaction keeps. The log grows to twice this size, or more. */
   links: { fraction: 1 / 16, maxBytes: 4_000_000 },
+  /** The size to which a log of long writes may grow in any case, so that snapshots stay rare. */
+  spareLinks: { fraction: 1 / 32, maxBytes: 48_000_000 },
   /** Replaces the budget `links` if the user sets the number of links with `--keep-links`. */
   requestedLinks: { fraction: 1 / 6, maxBytes: Number.POSITIVE_INFINITY },
+  /** One batch. A lagging server buffers dozens of them. */
+  batch: { fraction: 1 / 1_000, maxBytes: MAX_BATCH_BYTES },
   /** The recent changes that are kept for clients who watch keys. */
   changes: { fraction: 1 / 16, maxBytes: 50_000_000 },
 } as const satisfies Record<string, Share>;
@@ -52,18 +57,23 @@ const ENTRY_BYTES = 250;
  * An upper bound on the bytes that one link adds to the state. The worst link is a batch of groups of
  * tiny commands: each has 9 bytes of JSON, and adds an entry.
  */
-export const MAX_LINK_GROWTH = (MAX_VALUE_BYTES / 8) * ENTRY_BYTES;
+export const MAX_LINK_GROWTH = (MAX_BATCH_BYTES / 8) * ENTRY_BYTES;
 /** The overhead of a link besides its command: its object and its ids. */
 export const LINK_BYTES = 150;
-/** In a snapshot, a character outside of ASCII is written like `\u00e9`. */
+/** In a snapshot, a UTF-16 unit outside of printable ASCII is written like `\u00e9`. */
 const ESCAPED_BYTES = 6;
+/** For each byte of UTF-8, the bytes that it takes in a snapshot. */
+const SNAPSHOT_WIDTHS = Uint8Array.from({ length: 256 }, (_, byte) => {
+  if (byte >= 0xf0) return 2 * ESCAPED_BYTES; // it begins a character of two units
+  if (byte >= 0x80 && byte < 0xc0) return 0; // it continues a character
+  if (byte < 0x20 || byte > 0x7e) return ESCAPED_BYTES;
+  return '"\\'.includes(String.fromCharCode(byte)) ? 2 : 1;
+});
 /** V8 copies a shorter substring instead of making it a view. */
 const MIN_VIEW_LENGTH = 13;
+const MIN_LONG_LENGTH = 500;
 const BEYOND_LATIN_1 = /[\u0100-\uffff]/;
-const FIRST_PRINTABLE = 0x20;
-const LAST_PRINTABLE = 0x7e;
-const QUOTE = 0x22;
-const BACKSLASH = 0x5c;
+const decoder = new TextDecoder();
 
 /**
  * Estimates the bytes of a key-value entry. Each text counts as the larger of its size in the heap
@@ -74,7 +84,8 @@ export function entryBytes(key: string, value = ''): number {
 }
 
 function textBytes(text: string): number {
-  return NEEDS_ESCAPE.test(text) ? Math.max(heapBytes(text), snapshotBytes(text)) : text.length;
+  if (!NEEDS_ESCAPE.test(text)) return text.length;
+  return Math.max(heapBytes(text), sumOfWidths(text, SNAPSHOT_WIDTHS));
 }
 
 /** Estimates the bytes of a link in the heap. */
@@ -98,20 +109,13 @@ export function heapBytes(text: string): number {
   return BEYOND_LATIN_1.test(text) ? 2 * text.length : text.length;
 }
 
-function snapshotBytes(text: string): number {
-  let bytes = text.length;
-  for (let index = 0; index < text.length; index += 1) {
-    const code = text.charCodeAt(index);
-    if (code < FIRST_PRINTABLE || code > LAST_PRINTABLE) bytes += ESCAPED_BYTES - 1;
-    else if (code === QUOTE || code === BACKSLASH) bytes += 1;
-  }
-  return bytes;
-}
-
 /**
- * Returns a copy of a string. Unlike a substring, the copy keeps no larger string alive. JavaScript
- * has no function to copy a string, but `JSON.parse` returns such a copy.
+ * Returns a copy of a string. Unlike a substring, the copy keeps no larger string alive, and takes
+ * one byte per character if it can. JavaScript has no function for that. `JSON.parse` returns such
+ * a copy, but is slow for a long text.
  */
 export function detachString(text: string): string {
-  return text.length < MIN_VIEW_LENGTH ? text : JSON.parse(JSON.stringify(text));
+  if (text.length < MIN_VIEW_LENGTH) return text;
+  if (text.length < MIN_LONG_LENGTH) return JSON.parse(JSON.stringify(text));
+  return BEYOND_LATIN_1.test(text) ? structuredClone(text) : decoder.decode(borrowUtf8(text));
 }

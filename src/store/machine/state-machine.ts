@@ -56,6 +56,8 @@ declare module '../../environment.ts' {
      * version is unknown. After a few seconds, it assumes that they are down, and returns none.
      */
     unheard?(): readonly Uid[];
+    /** Tests whether every peer has sent a message, and its latest had at least `minVersion`. */
+    allHaveVersion?(minVersion: number): boolean;
   }
 }
 
@@ -136,7 +138,7 @@ export interface StateMachine<Parsed = unknown> {
 }
 
 /** Matches a bare word or a JSON string, followed by whitespace or the end of the line. */
-const WORD = /\s*("(?:[^"\\]|\\.)*"|[^\s"]+)(?=\s|$)/y;
+const WORD = /\s*("[^"\\]*(?:\\.[^"\\]*)*"|[^\s"]+)(?=\s|$)/y;
 
 /** Splits a line into unquoted words. Returns null for bad quoting or an unpaired surrogate. */
 export function splitWords(line: string): readonly string[] | null {
@@ -260,15 +262,18 @@ export function parseSafeInteger(word: string): number | null {
 export class IncrementalDigest {
   #sum = 0;
 
-  /** Adds a pair. Returns its hash, with which `subtract` removes it without hashing it again. */
-  add(key: string, value: string): number {
-    const hash = hashPair(key, value);
+  /**
+   * Adds a pair. Returns its hash, with which `subtract` removes it without hashing it again. A long
+   * value may come in parts, which spares the caller a copy.
+   */
+  add(key: string, ...valueParts: readonly string[]): number {
+    const hash = hashPair(key, valueParts);
     this.#sum = (this.#sum + hash) | 0;
     return hash;
   }
 
   remove(key: string, value: string): void {
-    this.subtract(hashPair(key, value));
+    this.subtract(hashPair(key, [value]));
   }
 
   subtract(hash: number): void {
@@ -288,16 +293,16 @@ const MURMUR_MULTIPLIER_2 = 0xc2b2ae35;
  * Hashes a pair with FNV-1a, including the key's length. MurmurHash3's final mixing step spreads
  * the bits, because these hashes are summed.
  */
-function hashPair(key: string, value: string): number {
+function hashPair(key: string, valueParts: readonly string[]): number {
   let hash = mixCharacters(FNV_OFFSET, key);
-  hash = mixCharacters(Math.imul(hash ^ key.length, FNV_PRIME), value);
+  hash = valueParts.reduce(mixCharacters, Math.imul(hash ^ key.length, FNV_PRIME));
   hash = Math.imul(hash ^ (hash >>> 16), MURMUR_MULTIPLIER_1);
   hash = Math.imul(hash ^ (hash >>> 13), MURMUR_MULTIPLIER_2);
   return hash ^ (hash >>> 16);
 }
 
 function mixCharacters(hash: number, text: string): number {
-  let result = hash;
+  let result = hash | 0; // a 32-bit integer, which keeps the loop fast
   for (let index = 0; index < text.length; index += 1) {
     result = Math.imul(result ^ text.charCodeAt(index), FNV_PRIME);
   }

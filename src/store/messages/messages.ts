@@ -6,7 +6,6 @@
 import { askerOf, type Link } from '../../chain.ts';
 import {
   CHAIN_SCHEMA,
-  encodedBytes,
   isClusterName,
   isCount,
   isDigest,
@@ -27,6 +26,7 @@ import {
   UNSUPPORTED_REQUEST_MESSAGES,
 } from '../../layers/clients/messages.ts';
 import { MESSAGE_SCHEMAS, type MessagesOf } from '../../messages.ts';
+import { encodedBytes } from '../../validation/encoded-bytes.ts';
 import { findMismatch, withDescription, withExpectedText } from '../../validation/mismatch.ts';
 import {
   ANY_UID,
@@ -51,8 +51,8 @@ import type { MembersLink, Role, Roster } from './members-link.ts';
 
 /** An upper bound for the length of a key's version. */
 const MAX_VERSION_BYTES = 64;
-/** The maximum size of a batch: the same as that of a single value. */
-export const MAX_BATCH_BYTES = MAX_VALUE_BYTES;
+/** The maximum size of a batch. It leaves room in a message for the other fields of a promise. */
+export const MAX_BATCH_BYTES = 180_000;
 /** No link has fewer bytes as JSON. */
 export const MIN_LINK_BYTES = '{"read":null,"id":"A-00000000-1"}'.length;
 /** More links than this never fit into `MAX_BATCH_BYTES`. */

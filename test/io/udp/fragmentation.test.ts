@@ -1,6 +1,7 @@
 /** Tests fragmentation of long messages, on networks with and without a small MTU. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { MAX_MESSAGE_BYTES } from '../../../src/datagrams.ts';
 import { Fragmenter, SAFE_DATAGRAM_BYTES } from '../../../src/io/udp/fragmentation.ts';
 
 const message = (length: number, byte = 120) => new Uint8Array(length).fill(byte);
@@ -71,6 +72,31 @@ test('Fragmenter fragments again 5 s after the network begins to drop long datag
   assert.deepEqual(pair.send(message(10_000, 122)), message(10_000, 122));
 });
 
+for (const [mtuBytes, expected] of [
+  [65_507, [165, 165, 3, 3]],
+  [9_216, [165, 165, 165, 165]],
+] as const) {
+  test(`a large batch crosses a path that carries ${mtuBytes} bytes`, () => {
+    const pair = new Pair();
+    pair.mtuBytes = mtuBytes;
+    const datagramCounts = [121, 122, 123, 124].map((byte) => {
+      pair.nowMs += 1_000;
+      assert.deepEqual(pair.send(message(180_000, byte)), message(180_000, byte));
+      return pair.datagramCount;
+    });
+    assert.deepEqual(datagramCounts, expected);
+  });
+}
+
+test('retransmissions complete a message of which a receive buffer holds only a third', () => {
+  const [sender, receiver] = [new Fragmenter(() => 0), new Fragmenter(() => 0)];
+  const results = [1, 2, 3, 4].flatMap(() => {
+    const burst = sender.datagramsFor('B', message(180_000)).datagrams.slice(0, 55);
+    return burst.flatMap((datagram) => receiver.receive('A', datagram).whole?.length ?? []);
+  });
+  assert.deepEqual(results, [180_000]);
+});
+
 const accept = (seq: number, text: string) =>
   new TextEncoder().encode(JSON.stringify({ type: 'accept', seq, value: text.repeat(10_000) }));
 
@@ -131,7 +157,7 @@ test('Fragmenter tracks a limited number of senders, and rejects oversized fragm
     [false, true, true, true],
   );
   assert.deepEqual(fragmenter.receive('d', second).whole, Buffer.from(message(2_000)));
-  const long = Buffer.concat([second, message(2_000)]);
+  const long = Buffer.concat([second, message(MAX_MESSAGE_BYTES)]);
   assert.deepEqual(fragmenter.receive('b', long), { whole: null, answer: null });
   assert.deepEqual(fragmenter.receive('b', second).whole, Buffer.from(message(2_000)));
 });

@@ -224,11 +224,14 @@ suite('A UdpMessenger', () => {
     const opened = await openCluster(t, cluster, { Tracker: MemberTracker });
     const { messenger } = opened;
     assert.deepEqual(messenger.unheard(), ['B']);
+    assert.equal(messenger.allHaveVersion(1), false);
     (await openCluster(t, cluster, {}, 'B')).messenger.send(['A'], HELLO);
     await opened.waitForEvents('receive', 1);
     assert.deepEqual(messenger.unheard(), []);
     assert.deepEqual(messenger.olderThan(PROTOCOL_VERSION), []);
     assert.deepEqual(messenger.olderThan(PROTOCOL_VERSION + 1), ['B']);
+    assert.equal(messenger.allHaveVersion(PROTOCOL_VERSION), true);
+    assert.equal(messenger.allHaveVersion(PROTOCOL_VERSION + 1), false);
   });
 
   test('reaches a peer whose host name resolves only after startup', async (t) => {

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MAX_DATAGRAM_BYTES } from '../../../src/datagrams.ts';
-import { encodedBytes } from '../../../src/fields.ts';
 import { MAX_SLOTS, MAX_VALUE_BYTES, WINDOW } from '../../../src/learn/textbook/log-clients.ts';
 import { LogReplica } from '../../../src/learn/textbook/log-replica.ts';
 import { formatRow } from '../../../src/learn/textbook/log-row.ts';
 import { type Entry, LogServer, type Message } from '../../../src/learn/textbook/textbook-log.ts';
 import type { Reply } from '../../../src/messages.ts';
+import { encodedBytes } from '../../../src/validation/encoded-bytes.ts';
 
 const ID = { number: 1, uid: 'A' };
 

@@ -207,19 +207,35 @@ suite('A journal', () => {
     );
   });
 
-  test('appends eight times its checkpoint, but at least 1 MB and at most 32 MB', () => {
-    const megabytesAppended = (checkpointBytes: number) => {
+  test('appends eight times its checkpoint, but at least 1 MB, and at most 32 MB of short strings', () => {
+    const megabytesAppended = (checkpointBytes: number, stringLength: number) => {
       const journal = new Journal();
       const kept = Array.from({ length: checkpointBytes / 1_000 }, () => 'x'.repeat(997));
       journal.save({ ...STATE, kept });
       let bytes = 0;
       for (let n = 0; ; n += 1) {
-        const { line, piece } = journal.save({ ...STATE, kept, currentValue: `${n}`.padEnd(9e4) });
+        const added = Array(90_000 / stringLength).fill(`${n}`.padEnd(stringLength));
+        const { line, piece } = journal.save({ ...STATE, kept, added } as ServerState);
         if (piece !== null) return Math.round(bytes / 1e6);
         bytes += line?.length ?? 0;
       }
     };
-    assert.deepEqual([10_000, 500_000, 6_000_000].map(megabytesAppended), [1, 4, 32]);
+    const ofShortStrings = [10_000, 500_000, 6_000_000].map((size) => megabytesAppended(size, 900));
+    assert.deepEqual(ofShortStrings, [1, 4, 32]);
+    assert.equal(megabytesAppended(6_000_000, 30_000), 48);
+  });
+
+  test('that is more than half full is compacted as soon as the state has a new snapshot', () => {
+    const journal = new Journal();
+    const startsCompaction = (snapshot: object, length: number) => {
+      const state = { ...STATE, kept: { snapshot }, currentValue: 'x'.repeat(length) };
+      return journal.save(state).piece !== null;
+    };
+    const [first, second, third] = [{ at: 1 }, { at: 2 }, { at: 3 }];
+    startsCompaction(first, 0);
+    assert.equal(startsCompaction(second, 300_000), false);
+    assert.equal(startsCompaction(second, 400_000), false);
+    assert.equal(startsCompaction(third, 1), true);
   });
 
   test('splits a large initial state into short lines, and fails to load if truncated', () => {

@@ -13,6 +13,7 @@ import {
   SmallStoreReplica,
 } from '../../../src/simulator/world/replicas.ts';
 import { type ServerState, stateAfterDiskLoss } from '../../../src/state.ts';
+import { formatGroup } from '../../../src/store/groups.ts';
 import { Journal } from '../../../src/store/journal/journal.ts';
 import type { Snapshot, SnapshotHeader } from '../../../src/store/log/snapshot.ts';
 import { LINK_BYTES } from '../../../src/store/machine/memory.ts';
@@ -501,6 +502,32 @@ suite('A received snapshot', () => {
 });
 
 /** Returns the instance number and digest of each snapshot that this server has taken. */
+test('a log of long writes grows to four times the snapshot, and one of short writes does not', () => {
+  const KEYS = 200;
+  const longWrite = (number: number) => link(number, `set k${number % KEYS} ${'x'.repeat(30_000)}`);
+  const groupOfShortWrites = (number: number): Link => {
+    const update = formatGroup(Array(100).fill(`set k ${'x'.repeat(293)}`));
+    return { ...link(number, update), request: `0123456789abc000-1-${number}` };
+  };
+  const linksBetweenSnapshots = (laterLink: (number: number) => Link) => {
+    const server = startC(StoreReplica);
+    for (let first = 1; snapshotsTaken(server).length < 2; first += 1) {
+      const next = (snapshotsTaken(server).length === 0 ? longWrite : laterLink)(first);
+      server.replica.receive('A', {
+        type: 'links',
+        instanceNumber: first + 1,
+        first,
+        links: [next],
+      });
+      server.wait(200);
+    }
+    const [[first] = [], [second] = []] = snapshotsTaken(server);
+    return Number(second) - Number(first);
+  };
+  assert.ok(linksBetweenSnapshots(longWrite) > 3 * KEYS);
+  assert.ok(linksBetweenSnapshots(groupOfShortWrites) < KEYS);
+});
+
 function snapshotsTaken(server: ReplicaHarness): (string | number | null)[][] {
   return server.decisions.flatMap((event) =>
     event.event === 'snapshot' && event.what === 'taken'
