@@ -141,26 +141,19 @@ export function OneLearner<TBase extends Constructor<Leases & LogSender>>(Base: 
         this.#learner = null;
         this.#leaseInstance = this.instanceNumber - 1;
       }
-      if (link !== null && counted?.proposalId.uid === this.uid)
-        this.#announceChosen(counted, link);
+      if (link === null || counted?.proposalId.uid !== this.uid) return;
+      const { proposalId, peers } = counted;
+      const instanceNumber = this.instanceNumber - 1;
+      this.announceChosen(peers, { type: 'chosen_id', instanceNumber, proposalId }, isLease(link));
     }
 
-    /**
-     * Announces a chosen link. A lease is announced to all peers with `chosen_id`, which begins
-     * the handshake.
-     */
-    #announceChosen({ proposalId, peers }: CountedProposal, link: Link): void {
-      const instanceNumber = this.instanceNumber - 1;
-      const recipients = isLease(link)
-        ? peers
-        : peers.filter((peer) => this.#peersUsingIds.has(peer));
-      if (recipients.length > 0) {
-        const message = { type: 'chosen_id', instanceNumber, proposalId } as const;
-        this.environment.messenger.send(recipients, message);
-      }
+    /** Announces a chosen link. For a lease, all peers get the `chosen_id`, to begin the handshake. */
+    protected announceChosen(peers: readonly Uid[], message: ChosenId, isForAll = false): void {
+      const recipients = peers.filter((peer) => isForAll || this.#peersUsingIds.has(peer));
+      if (recipients.length > 0) this.environment.messenger.send(recipients, message);
       // The other peers get the full link.
       for (const peer of peers)
-        if (!this.#peersUsingIds.has(peer)) this.sendCatchUp(peer, instanceNumber);
+        if (!this.#peersUsingIds.has(peer)) this.sendCatchUp(peer, message.instanceNumber);
     }
   };
 }

@@ -28,7 +28,7 @@ export interface HttpHost {
 }
 
 /** The client address that the replica sees for HTTP requests. No network address equals it. */
-const HTTP_CLIENT = 'http';
+export const HTTP_CLIENT = 'http';
 
 export class ReplicaClients {
   readonly pool: ClientPool;

@@ -4,7 +4,9 @@
  */
 
 import { JournalFile } from '../../io/disk/journal-file.ts';
+import { limitHeapGrowth } from '../../io/heap-limit.ts';
 import type { ReplicaClass } from '../../io/host/host.ts';
+import { HTTP_CLIENT } from '../../io/http/replica-clients.ts';
 import { HttpServer } from '../../io/http/server.ts';
 import type { Sink, Turns } from '../../io/turns.ts';
 import { MemberTracker } from '../../io/udp/member-tracker.ts';
@@ -13,7 +15,9 @@ import type { ClientAnswers } from '../../layers/clients/answers.ts';
 import type { MasterLeases } from '../../master-strategy.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import { withPreferredMaster } from '../../store/leader-preference.ts';
+import type { OneLearner } from '../../store/one-learner.ts';
 import type { Store } from '../../store/store.ts';
+import { ThriftyAccepts } from '../../store/thrifty-accepts.ts';
 import { Watch } from '../../store/watch.ts';
 import { hideStoreValues } from '../../trace/hidden-commands.ts';
 import { findKeptLinks } from '../../trace/kept-links.ts';
@@ -35,6 +39,7 @@ export function withExtensions(commandLine: CommandLine): ServerOptions {
   const parsed = toExtendedOptions(commandLine);
   const cluster = new Map(parsed.cluster).set(parsed.uid, findOwnAddress(parsed));
   const options = { ...parsed, cluster };
+  if (options.isStore) limitHeapGrowth();
   return { ...options, extensions: createExtensions(options) };
 }
 
@@ -63,7 +68,13 @@ function addOuterLayers(Stack: ReplicaClass, options: ExtendedOptions): ReplicaC
     preferred === null
       ? Stack
       : withPreferredMaster(Stack as Constructor<MasterLeases & ClientAnswers>, preferred);
-  return http === null || isLeaderless ? Replica : Watch(Replica as Constructor<Store>);
+  if (http === null || isLeaderless) return Replica;
+  const Watched = Watch(Replica as Constructor<Store>);
+  return hasOneLearner(Watched) ? ThriftyAccepts(Watched, HTTP_CLIENT) : Watched;
+}
+
+function hasOneLearner(Replica: ReplicaClass): Replica is Constructor<OneLearner> {
+  return 'announceChosen' in Replica.prototype;
 }
 
 /** Returns a sink that calls `leave` once the other servers no longer need a removed server. */
