@@ -110,6 +110,7 @@ test('the store benchmark reports latency, throughput, memory and restart time',
   for (const line of [
     /^memory of the master while it made 300 more updates: [0-9]+, [0-9]+, [0-9]+ MB$/m,
     /^a store killed at instance [0-9]+ has answered [0-9]+ ms after /m,
+    /^Writes of 15 kB per second\n.*\n\| 1 +\| [1-9].*\n\| 64 +\| [1-9]/m,
     /^one update after +1000 links +[0-9.]+ µs of CPU time, /m,
     /^\| `propose` at all three +\| [0-9,]+ \(.+\) +\| [0-9.]+ \(too few rounds\) \| 33, 33, 34$/m,
   ]) {

@@ -347,7 +347,7 @@ function estimateSeconds(settings: Settings): number {
   if (catchUp !== null) return 30 + 3 * (delayMs ?? 0);
   if (delayMs !== null) return 5 + (rounds + 1) * (0.5 + 0.18 * delayMs);
   if (storeSettings === null) return media * (30 + 6 * rounds);
-  return storeSettings.etcd === null ? 30 + media * (200 + 24 * rounds) : 300 + 32 * rounds;
+  return storeSettings.etcd === null ? 30 + media * (350 + 24 * rounds) : 500 + 32 * rounds;
 }
 
 function formatDuration(seconds: number): string {

@@ -7,6 +7,7 @@ import { resolve } from 'node:path';
 import { Failure } from '../../../src/io/cli/failure.ts';
 import { cpuMicrosOf } from './cpu-time.ts';
 import { measureFailovers } from './failover.ts';
+import { measureLongValues } from './long-values.ts';
 import { measureNodes } from './nodes.ts';
 import { BenchProcesses } from './processes.ts';
 import { progress } from './progress.ts';
@@ -64,9 +65,9 @@ export async function benchStores(
   settings: StoreSettings,
 ): Promise<StoreReport> {
   const { etcd } = settings;
-  const report = await withProcesses(directory, async (processes) => {
-    // Heartbeats are how etcd keeps its leader too.
-    const strategy = etcd === null ? '--master' : '--heartbeats';
+  // Heartbeats are how etcd keeps its leader too.
+  const strategy = etcd === null ? '--master' : '--heartbeats';
+  const shortValues = await withProcesses(directory, async (processes) => {
     progress(`starting the clusters; the store runs with ${strategy}`);
     const workloads = new Map([
       ...(await startFloor(processes)),
@@ -90,6 +91,10 @@ export async function benchStores(
     const restart = await processes.restartStore();
     return { ...buildStoreReport(medium, resolve(directory), rounds, restart, memoryUsage), nodes };
   });
+  const longValues = await withProcesses(directory, (processes) => {
+    return measureLongValues(processes, [strategy], settings);
+  });
+  const report = { ...shortValues, longValues };
   if (etcd === null) return report;
   const kills = Math.min(2 * settings.rounds - 1, MAX_KILLS);
   return { ...report, failovers: await compareFailovers(directory, etcd, kills) };

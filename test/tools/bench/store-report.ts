@@ -29,6 +29,9 @@ export const STORE_CONCURRENCY_LEVELS: readonly number[] = [1, 16, 64, 256];
 /** The same, for the rounds of `NODE_SUBJECTS`. */
 export const NODE_CALLERS = 100;
 
+/** The length of the documents in `long-values.ts`. */
+export const LONG_VALUE_BYTES = 15_000;
+
 /** The processor time that one request costs each process, in µs; NaN if it is unknown. */
 interface CpuMicros {
   readonly client: number;
@@ -101,6 +104,17 @@ interface ReadRatio {
   readonly byLease: RatioOfRounds;
 }
 
+/** The medians of `long-values.ts`, and the largest resident memory of the master. */
+export interface LongValues {
+  readonly rows: readonly {
+    readonly crowd: number;
+    readonly perSecond: number;
+    /** The throughput of etcd, and the store's as a ratio to it. */
+    readonly etcd?: RatioOfRounds & { readonly perSecond: number };
+  }[];
+  readonly megabytes: number;
+}
+
 export interface StoreReport {
   readonly place: StorageMedium;
   readonly directory: string;
@@ -112,6 +126,7 @@ export interface StoreReport {
   readonly restart: Restart;
   readonly filled: MemorySamples;
   readonly nodes?: readonly NodeFigures[];
+  readonly longValues?: LongValues;
   /** Measured only in a comparison with etcd. */
   readonly failovers?: readonly Failover[];
 }
@@ -213,8 +228,9 @@ function computeRatios(rounds: readonly StoreRound[]): StoreRatio[] {
     atLeast('UDP / etcd: throughput, 64 clients', throughputVsEtcd('store', 64), 1),
     atLeast('UDP / etcd: throughput, 256 clients', throughputVsEtcd('store', 256), 1),
     atMost('HTTP / etcd: p50, 1 client', latencyRatio('store http', 'etcd'), 1),
-    atLeast('HTTP / etcd: throughput, 64 clients', throughputVsEtcd('store http', 64), 0.8),
-    atLeast('HTTP / etcd: throughput, 256 clients', throughputVsEtcd('store http', 256), 0.7),
+    atLeast('HTTP / etcd: throughput, 1 client', throughputVsEtcd('store http', 1), 0.8),
+    atLeast('HTTP / etcd: throughput, 64 clients', throughputVsEtcd('store http', 64), 1),
+    atLeast('HTTP / etcd: throughput, 256 clients', throughputVsEtcd('store http', 256), 1),
   ];
 }
 
@@ -269,6 +285,7 @@ export function formatStoreTable(report: StoreReport): string[] {
     restart,
     filled,
     nodes = [],
+    longValues,
     failovers = [],
   } = report;
   const rowsOf = (formatCells: (figures: readonly StoreFigures[]) => string[]) =>
@@ -305,6 +322,7 @@ export function formatStoreTable(report: StoreReport): string[] {
       ['Measure', 'Ratio (95 % confidence interval)'],
       ratios.map((ratio) => [ratio.name, formatRatio(ratio)]),
     ),
+    ...(longValues === undefined ? [] : formatLongValues(longValues)),
     ...formatTable(
       'Reads over HTTP / reads of etcd: throughput (95 % confidence interval)',
       ['Clients', 'Default', '`--lease-reads`'],
@@ -343,6 +361,20 @@ function formatNode(figures: NodeFigures): string[] {
   const percentages = shares.length > 1 ? shares.map((share) => Math.round(100 * share)) : [];
   const ratio = subject === 'store' ? '' : formatRatio(figures);
   return [SUBJECT_LABELS[subject], formatSpeed(figures), ratio, percentages.join(', ')];
+}
+
+function formatLongValues({ rows, megabytes }: LongValues): string[] {
+  const format = (perSecond: number) => Math.round(perSecond).toLocaleString('en-US');
+  const table = formatTable(
+    `Writes of ${LONG_VALUE_BYTES / 1_000} kB per second`,
+    ['Clients', 'HTTP', 'etcd', 'HTTP / etcd (95 % confidence interval)'],
+    rows.map(({ crowd, perSecond, etcd }) => [
+      `${crowd}`,
+      format(perSecond),
+      ...(etcd === undefined ? ['-', '-'] : [format(etcd.perSecond), formatRatio(etcd)]),
+    ]),
+  );
+  return [...table, `memory of the master with these values: ${megabytes.toFixed(0)} MB`];
 }
 
 function formatFailover({ subject, eachMs }: Failover): string[] {

@@ -22,7 +22,7 @@ export interface Workload {
 
 let requestCount = 0;
 
-function nextKey(): string {
+export function nextKey(): string {
   requestCount += 1;
   return `key-${requestCount % KEYS}`;
 }
