@@ -3,19 +3,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { unbatchLink } from '../../src/chain.ts';
 import { HeartbeatStoreReplica } from '../../src/store/replicas.ts';
-import { ThreeReplicas } from '../support/three-replicas.ts';
+import { HarnessCluster } from '../support/harness-cluster.ts';
 
 const COMMAND = `set k ${'x'.repeat(15_000)}`;
 const [SMALL, LARGE] = [2, 11];
 
 function start(areAllNew = true) {
-  const cluster = new ThreeReplicas(HeartbeatStoreReplica);
+  const cluster = new HarnessCluster(HeartbeatStoreReplica);
   cluster.master.environment.messenger.allHaveVersion = () => areAllNew;
   return cluster;
 }
 
 /** Sends a burst of long writes. Returns the number of them in the largest link. */
-function burst(cluster: ThreeReplicas) {
+function burst(cluster: HarnessCluster) {
   const [sentBefore, repliesBefore] = [cluster.sent.length, cluster.master.replies.length];
   for (let n = 0; n < 14; n += 1) cluster.request(COMMAND);
   cluster.wait(1);

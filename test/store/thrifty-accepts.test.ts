@@ -8,12 +8,12 @@ import {
   THRIFTY_TIMEOUT_MS,
   ThriftyAccepts,
 } from '../../src/store/thrifty-accepts.ts';
-import { ThreeReplicas } from '../support/three-replicas.ts';
+import { HarnessCluster } from '../support/harness-cluster.ts';
 
-const start = () => new ThreeReplicas(ThriftyAccepts(HeartbeatStoreReplica, 'own'));
+const start = () => new HarnessCluster(ThriftyAccepts(HeartbeatStoreReplica, 'own'));
 
 /** Makes a write. Returns the recipients of its accepts, and how long its answer took. */
-function write(cluster: ThreeReplicas, address = 'own', value = 'add n 1') {
+function write(cluster: HarnessCluster, address = 'own', value = 'add n 1') {
   const [sentBefore, repliesBefore] = [cluster.sent.length, cluster.master.replies.length];
   cluster.request(value, address);
   cluster.wait(0);
@@ -23,7 +23,7 @@ function write(cluster: ThreeReplicas, address = 'own', value = 'add n 1') {
   return `${accepts.map(({ to }) => to).join('')} in ${ms} ms`;
 }
 
-const lagOf = ({ master, servers }: ThreeReplicas, uid: string) =>
+const lagOf = ({ master, servers }: HarnessCluster, uid: string) =>
   master.replica.instanceNumber - (servers.get(uid)?.replica.instanceNumber ?? 0);
 
 test('ThriftyAccepts asks only the fastest follower, and the other stays close behind', () => {

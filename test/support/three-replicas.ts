@@ -1,55 +1,90 @@
-/** Three replicas on a network without delay, whose clocks the test advances together. */
-import type { Uid } from '../../src/composable-paxos.ts';
-import type { PeerMessage } from '../../src/messages.ts';
-import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
-import { ReplicaHarness } from './replica-harness.ts';
+/** Three replicas and a client in one process: write a value, stop a replica, read it back. */
+import { ClientAnswers } from 'multi-paxos-example/client-answers';
+import { ClientSession, type SessionRequest } from 'multi-paxos-example/client-session';
+import type { Clock, Environment } from 'multi-paxos-example/environment';
+import type { Reply } from 'multi-paxos-example/messages';
+import { ReplicatedValue } from 'multi-paxos-example/replicated-value';
+import { BackoffResolution } from 'multi-paxos-example/resolution-strategy';
+import { CatchUp } from 'multi-paxos-example/sync-strategy';
+import { UpdateQueue } from 'multi-paxos-example/update-queue';
 
-export class ThreeReplicas {
-  /** Every message, once for each recipient. */
-  readonly sent: { from: Uid; to: Uid; message: PeerMessage }[] = [];
-  /** The servers that receive nothing. */
-  readonly deaf = new Set<Uid>();
-  readonly servers = new Map<Uid, ReplicaHarness>();
-  #deliveredCount = 0;
-  #clientCount = 0;
+class Replica extends ClientAnswers(UpdateQueue(BackoffResolution(CatchUp(ReplicatedValue)))) {}
 
-  /** Starts the servers, and waits until A is the master. */
-  constructor(Replica: ReplicaClass) {
-    for (const from of 'ABC') {
-      const server = new ReplicaHarness(Replica, [from, ...'ABC'.replace(from, '')]);
-      server.randomValue = from === 'A' ? 0 : 0.9;
-      server.environment.messenger.send = (uids, message) => {
-        for (const to of uids) this.sent.push({ from, to, message });
-      };
-      this.servers.set(from, server);
-      server.replica.start();
-    }
-    while (!this.master.replica.isMaster) this.wait(10);
-    this.wait(200);
-  }
+const UIDS = ['A', 'B', 'C'];
+/** The running replicas. A message for any other replica is lost. */
+const running = new Map<string, Replica>();
 
-  get master() {
-    return this.servers.get('A') as ReplicaHarness;
-  }
+const clock: Clock = {
+  now: () => performance.now(),
+  wallNow: () => Date.now(),
+  after: (delayMs, callback) => {
+    const timeout = setTimeout(callback, delayMs);
+    return { cancel: () => clearTimeout(timeout) };
+  },
+};
 
-  /** Sends the master a request of a new client, which has this address. */
-  request(value: string, address = 'client') {
-    this.#clientCount += 1;
-    const requestId = `${`${this.#clientCount}`.padEnd(16, 'a')}-1-1`;
-    this.master.replica.receiveFromClient(address, { type: 'request', requestId, value });
-  }
-
-  /** Delivers all messages, and advances the clocks by `ms`, one at a time. */
-  wait(ms: number) {
-    for (let left = ms; left >= 0; left -= 1) {
-      do {
-        for (const { from, to, message } of this.sent.slice(this.#deliveredCount)) {
-          this.#deliveredCount += 1;
-          if (!this.deaf.has(to)) this.servers.get(to)?.replica.receive(from, message);
-        }
-        for (const server of this.servers.values()) server.wait(0);
-      } while (this.#deliveredCount < this.sent.length);
-      if (left > 0) for (const server of this.servers.values()) server.wait(1);
-    }
-  }
+/** Stands in for the network. A message must not arrive while its sender is still running. */
+function deliverLater(deliver: () => void): void {
+  setTimeout(deliver, 0);
 }
+
+function createEnvironment(uid: string): Environment {
+  // A real server must write the state to a file and fsync it before `save` returns.
+  let savedState: unknown = null;
+  return {
+    clock,
+    random: Math.random,
+    messenger: {
+      send: (peers, message) => {
+        for (const peer of peers) deliverLater(() => running.get(peer)?.receive(uid, message));
+      },
+      reply: (_client, reply) => deliverLater(() => session.receive(uid, reply)),
+    },
+    storage: {
+      load: () => savedState,
+      save: (state) => {
+        savedState = state;
+      },
+    },
+    trace: () => {},
+  };
+}
+
+// A session's id is 16 lowercase hexadecimal digits, and must never be used for another session.
+const sessionId = crypto.randomUUID().replaceAll('-', '').slice(-16);
+const session = new ClientSession(sessionId, UIDS, {
+  after: clock.after,
+  send: (uid, message) => {
+    deliverLater(() => running.get(uid)?.receiveFromClient('client', message));
+  },
+});
+
+/** Sends a request to `server`, and to other replicas if `server` does not answer. */
+function ask(server: string, request: SessionRequest): Promise<Reply> {
+  return new Promise((resolve, reject) => {
+    session.inquire(request, { server, timeoutMs: 60_000, mayMove: true }, (result) => {
+      if (result.outcome === 'answered') resolve(result.reply);
+      else reject(new Error(`${result.outcome}: ${result.lastWord}`));
+    });
+  });
+}
+
+function stop(uid: string): void {
+  running.get(uid)?.stop();
+  running.delete(uid);
+}
+
+for (const uid of UIDS) {
+  const replica = new Replica(uid, UIDS, createEnvironment(uid));
+  running.set(uid, replica);
+  replica.start();
+}
+
+const written = await ask('A', { type: 'request', value: 'hello' });
+console.log(`write: ${written.type}`);
+
+stop('A');
+const read = await ask('B', { type: 'read', isLocal: false });
+if (read.type === 'value') console.log(`read without A: ${read.value}`);
+
+for (const uid of UIDS) stop(uid);
