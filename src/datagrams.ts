@@ -29,7 +29,7 @@ import { type Fields, isRecord, type KnownServers, validateFields } from './vali
 
 /** The largest payload that UDP over IPv4 carries. */
 export const MAX_DATAGRAM_BYTES = 65_507;
-/** Only a message with a large batch of part II needs several datagrams. */
+/** The longest message between servers that is put together from several datagrams. */
 export const MAX_MESSAGE_BYTES = 190_000;
 
 export function isPeerMessage(message: Message): message is PeerMessage {
