@@ -13,6 +13,9 @@
  * fills the gaps between the fragments that have arrived.
  *
  * A large batch fits into no datagram. It goes in a few long fragments if such a probe has arrived.
+ * Otherwise it has so many fragments that it would need several retransmissions, and a new master
+ * would be preempted before it had the batch. So the sender marks the end of these fragments, and
+ * the receiver asks for the missing ones at once.
  *
  * Support for fragments and probes is optional. A peer therefore gets whole messages unless it has
  * recently sent a fragment, a probe or an acknowledgement.
@@ -31,6 +34,9 @@ const LONG_DATAGRAM_BYTES = 65_000;
 const FRAGMENT = 1;
 const PROBE = 2;
 const PROBE_ACK = 3;
+const END_OF_FRAGMENTS = 4;
+/** Its payload has a byte for each fragment: 1 if that is missing. */
+const MISSING_FRAGMENTS = 5;
 /** The header: kind (1 byte), message number (4), fragment index (2), fragment count (2). */
 const HEADER_BYTES = 9;
 const PAYLOAD_BYTES = SAFE_DATAGRAM_BYTES - HEADER_BYTES;
@@ -59,6 +65,8 @@ const MAX_INCOMPLETE = 8;
 const MAX_REMEMBERED = 4;
 /** Fewer fragments than any receive buffer holds. */
 const ROTATION_FRAGMENTS = 48;
+/** How often the missing fragments of one transmission are sent again. */
+const MAX_REPAIRS = 8;
 const COMMA = 0x2c;
 
 interface Header {
@@ -88,6 +96,7 @@ interface SentMessage {
   /** The number of its short fragments, and how often they were sent. */
   readonly number: number;
   splitCount: number;
+  repairsLeft: number;
 }
 
 /** The datagrams that carry a message, and an optional probe whose loss is not an error. */
@@ -100,8 +109,10 @@ export interface OutgoingDatagrams {
 export interface ReassemblyResult {
   /** The complete message; null if fragments are missing, or for a probe or its acknowledgement. */
   readonly whole: Uint8Array | null;
-  /** The acknowledgement of a probe, which the caller must send back. */
+  /** The answer to a probe or to the end of some fragments, which the caller must send back. */
   readonly answer: Uint8Array | null;
+  /** The fragments that the peer has asked for, which the caller must send back too. */
+  readonly repair?: readonly Uint8Array[];
 }
 
 /** Fragments and reassembles messages. A peer is a server's uid or a client's address. */
@@ -204,6 +215,11 @@ export class Fragmenter {
       const count = view.getUint16(COUNT_OFFSET);
       return { whole: addFragment(peer, number, index, count, fragment), answer: null };
     }
+    if (kind === END_OF_FRAGMENTS) return { whole: null, answer: listMissing(peer, number) };
+    if (kind === MISSING_FRAGMENTS) {
+      const isMissing = datagram.subarray(HEADER_BYTES);
+      return { whole: null, answer: null, repair: repair(peer, number, isMissing) };
+    }
     // This is an acknowledgement, whose number field holds the length of the probe.
     if (number >= peer.maxAckedBytes || now >= peer.maxAckedAtMs + PROBE_RESULT_TTL_MS) {
       peer.maxAckedBytes = number;
@@ -221,14 +237,17 @@ export class Fragmenter {
     const fragments = split(message, sent.number, SAFE_DATAGRAM_BYTES);
     const first = (sent.splitCount * ROTATION_FRAGMENTS) % fragments.length;
     sent.splitCount += 1;
-    return [...fragments.slice(first), ...fragments.slice(0, first)];
+    const rotated = [...fragments.slice(first), ...fragments.slice(0, first)];
+    if (message.length <= LONG_DATAGRAM_BYTES) return rotated;
+    sent.repairsLeft = MAX_REPAIRS;
+    return [...rotated, withHeader({ kind: END_OF_FRAGMENTS, number: sent.number })];
   }
 
   /** Returns the record of a message's original, or else makes a new one. */
   #remember(peer: Peer, message: Uint8Array): SentMessage {
     const original = findOriginal(peer, message);
     if (original !== undefined) return original;
-    const sent = { message, number: this.#newNumber(), splitCount: 0 };
+    const sent = { message, number: this.#newNumber(), splitCount: 0, repairsLeft: 0 };
     peer.sent.push(sent);
     if (peer.sent.length > MAX_REMEMBERED) peer.sent.shift();
     return sent;
@@ -262,7 +281,7 @@ export class Fragmenter {
 /** Whether a datagram is a fragment, a probe or the acknowledgement of a probe. */
 export function isFragmentationDatagram(datagram: Uint8Array): boolean {
   const kind = datagram[0] ?? 0;
-  return kind >= FRAGMENT && kind <= PROBE_ACK && datagram.length >= HEADER_BYTES;
+  return kind >= FRAGMENT && kind <= MISSING_FRAGMENTS && datagram.length >= HEADER_BYTES;
 }
 
 /** Tests for a fragment of a large batch, which only a server sends. */
@@ -277,6 +296,24 @@ function split(message: Uint8Array, number: number, datagramBytes: number): Uint
     const fragment = message.subarray(index * payloadBytes, (index + 1) * payloadBytes);
     return withHeader({ kind: FRAGMENT, number, index, count }, fragment);
   });
+}
+
+/** Asks for the fragments that a message lacks. Returns null if it is complete, or unknown. */
+function listMissing({ incomplete }: Peer, number: number): Uint8Array | null {
+  const fragments = incomplete.get(number);
+  if (fragments === undefined) return null;
+  const isMissing = Uint8Array.from(fragments, (fragment) => Number(fragment === undefined));
+  return withHeader({ kind: MISSING_FRAGMENTS, number }, isMissing);
+}
+
+/** Returns the missing fragments of a message that was sent, and marks their end again. */
+function repair(peer: Peer, number: number, isMissing: Uint8Array): readonly Uint8Array[] {
+  const sent = peer.sent.find((earlier) => earlier.number === number);
+  if (sent === undefined || sent.repairsLeft === 0) return [];
+  sent.repairsLeft -= 1;
+  const fragments = split(sent.message, number, SAFE_DATAGRAM_BYTES);
+  const missing = fragments.filter((_, index) => isMissing[index] === 1);
+  return [...missing, withHeader({ kind: END_OF_FRAGMENTS, number })];
 }
 
 function findOriginal({ sent }: Peer, message: Uint8Array): SentMessage | undefined {

@@ -210,11 +210,15 @@ export class UdpTransport {
     const isServer = this.#options.own !== undefined;
     if (peer === null && !(isServer && isFragmentationDatagram(body))) return arrival;
     if (peer === null && isLongFragment(body)) return null; // it would only take up memory
-    const { whole, answer } =
-      peer === null
-        ? this.#clientFragmenter.receive(client, body)
-        : this.#peerFragmenter.receive(peer, body);
+    const {
+      whole,
+      answer,
+      repair = [],
+    } = peer === null
+      ? this.#clientFragmenter.receive(client, body)
+      : this.#peerFragmenter.receive(peer, body);
     if (answer !== null) this.answer(client, answer);
+    for (const datagram of repair) this.answer(client, datagram);
     if (whole !== null) return { ...arrival, body: whole };
     return null;
   }

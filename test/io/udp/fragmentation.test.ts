@@ -73,8 +73,8 @@ test('Fragmenter fragments again 5 s after the network begins to drop long datag
 });
 
 for (const [mtuBytes, expected] of [
-  [65_507, [165, 165, 3, 3]],
-  [9_216, [165, 165, 165, 165]],
+  [65_507, [166, 166, 3, 3]],
+  [9_216, [166, 166, 166, 166]],
 ] as const) {
   test(`a large batch crosses a path that carries ${mtuBytes} bytes`, () => {
     const pair = new Pair();
@@ -87,6 +87,19 @@ for (const [mtuBytes, expected] of [
     assert.deepEqual(datagramCounts, expected);
   });
 }
+
+test('the receiver of a large batch gets its lost fragments without a retransmission', () => {
+  const [sender, receiver] = [new Fragmenter(() => 0), new Fragmenter(() => 0)];
+  const inFlight = [...sender.datagramsFor('B', message(180_000)).datagrams];
+  const lengths = [];
+  for (const [index, datagram] of inFlight.entries()) {
+    if (index % 10 === 0) continue;
+    const { whole, answer } = receiver.receive('A', datagram);
+    if (whole !== null) lengths.push(whole.length);
+    if (answer !== null) inFlight.push(...(sender.receive('B', answer).repair ?? []));
+  }
+  assert.deepEqual(lengths, [180_000]);
+});
 
 test('retransmissions complete a message of which a receive buffer holds only a third', () => {
   const [sender, receiver] = [new Fragmenter(() => 0), new Fragmenter(() => 0)];
