@@ -23,7 +23,7 @@ import { KeyValue } from '../store/machine/key-value.ts';
 import {
   budgetBytes,
   formatUsage,
-  MAX_LINK_GROWTH,
+  MAX_SMALL_LINK_GROWTH,
   MEMORY_BUDGETS,
 } from '../store/machine/memory.ts';
 import { FULL_ADVICE } from '../store/memory-limit.ts';
@@ -34,7 +34,7 @@ import type { LeaderlessStateBuilder } from './compaction.ts';
 import { type Command, commandOf, isBarrier } from './links.ts';
 
 /** With a share of this size, the barriers for snapshots usually come before it is used up. */
-const MAX_SHARE_BYTES = 2 * MAX_LINK_GROWTH;
+const MAX_SHARE_BYTES = 2 * MAX_SMALL_LINK_GROWTH;
 /** All shares together take at most this fraction of the limit. */
 const MAX_SHARES_FRACTION = 1 / 8;
 

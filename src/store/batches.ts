@@ -169,7 +169,8 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
     /** Returns a batch that starts with `head`, or `head` alone if no other link can join it. */
     #batchFrom(head: Link): Link {
       const { messenger } = this.environment;
-      for (let maxBytes = this.maxBatchBytes; ; maxBytes /= 2) {
+      let maxBytes = this.maxBatchBytes;
+      for (; ; maxBytes = Math.min(maxBytes / 2, MAX_VALUE_BYTES)) {
         const batch = this.collectBatch(maxBytes);
         if (batch.length < 2) return head;
         const link: BatchLink = { batch, id: this.newLinkId() };

@@ -14,6 +14,7 @@
  */
 import { isUpdate, type Link, unbatchLink } from '../../chain.ts';
 import type { LayerEnvironment } from '../../environment.ts';
+import { MAX_VALUE_BYTES } from '../../fields.ts';
 import { borrowUtf8, NEEDS_ESCAPE, sumOfWidths } from '../../validation/encoded-bytes.ts';
 import { MAX_BATCH_BYTES } from '../messages/messages.ts';
 
@@ -58,6 +59,8 @@ const ENTRY_BYTES = 250;
  * tiny commands: each has 9 bytes of JSON, and adds an entry.
  */
 export const MAX_LINK_GROWTH = (MAX_BATCH_BYTES / 8) * ENTRY_BYTES;
+/** The same without a master, where a batch is no larger than a value. */
+export const MAX_SMALL_LINK_GROWTH = (MAX_VALUE_BYTES / 8) * ENTRY_BYTES;
 /** The overhead of a link besides its command: its object and its ids. */
 export const LINK_BYTES = 150;
 /** In a snapshot, a UTF-16 unit outside of printable ASCII is written like `\u00e9`. */
