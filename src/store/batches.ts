@@ -64,6 +64,7 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
     #isProposing = false;
     /** When this server first proposed in the open instance. That batch may still be chosen. */
     #proposedAtMs: number | null = null;
+    /** Until this time, a batch is no larger than one value. */
     #smallUntilMs = Number.NEGATIVE_INFINITY;
 
     /**

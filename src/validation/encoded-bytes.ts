@@ -67,7 +67,7 @@ export function sumOfWidths(text: string, widths: Uint8Array): number {
   return sum;
 }
 
-/** Returns a text's UTF-8, which the next call overwrites. To allocate it would take far longer. */
+/** Returns a text's UTF-8 in a shared buffer, which spares an allocation. The next call reuses it. */
 export function borrowUtf8(text: string): Uint8Array {
   const maxBytes = 3 * text.length;
   if (maxBytes > scratch.length) return encoder.encode(text);

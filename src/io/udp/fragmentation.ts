@@ -12,10 +12,10 @@
  * retransmission is therefore always sent in fragments, and under the number of its original: it
  * fills the gaps between the fragments that have arrived.
  *
- * A large batch fits into no datagram. It goes in a few long fragments if such a probe has arrived.
- * Otherwise it has so many fragments that it would need several retransmissions, and a new master
- * would be preempted before it had the batch. So the sender marks the end of these fragments, and
- * the receiver asks for the missing ones at once.
+ * A large batch fits into no datagram. If a probe of the longest length has arrived, the batch goes
+ * in a few fragments of that length. Otherwise it has so many short fragments that it would need
+ * several retransmissions, and a new master would be preempted before it had the batch. So the
+ * sender marks the end of these fragments, and the receiver asks for the missing ones at once.
  *
  * Support for fragments and probes is optional. A peer therefore gets whole messages unless it has
  * recently sent a fragment, a probe or an acknowledgement.
@@ -63,7 +63,7 @@ const MAX_FRAGMENTS = Math.ceil(MAX_MESSAGE_BYTES / PAYLOAD_BYTES);
 const MAX_INCOMPLETE = 8;
 /** The number of long messages to each peer whose retransmissions are recognised. */
 const MAX_REMEMBERED = 4;
-/** Fewer fragments than any receive buffer holds. */
+/** How many fragments later each retransmission begins: fewer than a receive buffer holds. */
 const ROTATION_FRAGMENTS = 48;
 /** How often the missing fragments of one transmission are sent again. */
 const MAX_REPAIRS = 8;
@@ -93,9 +93,11 @@ interface Peer {
 
 interface SentMessage {
   readonly message: Uint8Array;
-  /** The number of its short fragments, and how often they were sent. */
+  /** The message number in the header of its short fragments. */
   readonly number: number;
+  /** How often it was sent in short fragments. */
   splitCount: number;
+  /** How many more requests for missing fragments are answered. */
   repairsLeft: number;
 }
 
@@ -278,13 +280,13 @@ export class Fragmenter {
   }
 }
 
-/** Whether a datagram is a fragment, a probe or the acknowledgement of a probe. */
+/** Tests whether a datagram is one of the kinds of this file, and so no whole message. */
 export function isFragmentationDatagram(datagram: Uint8Array): boolean {
   const kind = datagram[0] ?? 0;
   return kind >= FRAGMENT && kind <= MISSING_FRAGMENTS && datagram.length >= HEADER_BYTES;
 }
 
-/** Tests for a fragment of a large batch, which only a server sends. */
+/** Tests for a fragment above the safe length. Only a server sends one, for a large batch. */
 export function isLongFragment(datagram: Uint8Array): boolean {
   return datagram[0] === FRAGMENT && datagram.length > SAFE_DATAGRAM_BYTES;
 }

@@ -57,7 +57,7 @@ const PIECE_BYTES = 64_000;
  * Until a new journal has caught up, each line is written twice. So a line that is longer than a
  * piece makes the piece grow by this many times its length.
  */
-const PIECES_PER_LONG_LINE = 4;
+const LONG_LINE_FACTOR = 4;
 /**
  * A change that adds more items than this to nested lists (such as the log) is written as a new
  * checkpoint, which has short lines. As one line, it could exceed V8's maximum string length.
@@ -176,13 +176,14 @@ export class Journal {
       return { line: null, piece: this.#writeFullCheckpoint(state) };
     this.#longStringBytes += longStringBytes(body);
     // A new snapshot has just replaced most of the log, so a checkpoint is now at its smallest.
+    // A fixed limit stays exact, because stored stories rely on when a compaction begins.
     const hasNewSnapshot = snapshotOf(state) !== snapshotOf(before as ServerState);
     const mayBeEarly = hasNewSnapshot && this.#fixedLimitBytes === undefined;
     const needsCompaction = this.#fullness > (mayBeEarly ? EARLY_FULLNESS : 1);
     this.#next?.add(body);
     // This change is also queued for the new journal. Each piece must therefore be longer than the
     // line, or the new journal would never catch up.
-    const lineBytes = line.length * (line.length > PIECE_BYTES ? PIECES_PER_LONG_LINE : 1);
+    const lineBytes = line.length * (line.length > PIECE_BYTES ? LONG_LINE_FACTOR : 1);
     const maxBytes = this.#pieceBytes + (this.#next === null ? 0 : lineBytes);
     if (this.#next === null && needsCompaction)
       this.#next = new NextJournal(state, this.#pieceBytes);
@@ -218,7 +219,7 @@ export class Journal {
   }
 }
 
-/** Adds up the long strings in a value, as JSON. */
+/** Adds up the lengths of the long strings in a value, without their escapes. */
 function longStringBytes(value: unknown): number {
   if (typeof value === 'string') return value.length < MIN_LONG_STRING_LENGTH ? 0 : value.length;
   if (typeof value !== 'object' || value === null) return 0;

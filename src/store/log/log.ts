@@ -179,7 +179,7 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return {};
     }
 
-    /** Applies the link chosen in this instance. Also called during replay at startup. */
+    /** Applies the link chosen in this instance, also during replay at startup. Call `super`. */
     protected apply(link: Link, _instanceNumber: number): void {
       this.#writesSinceSnapshot += countWrites(link);
     }

@@ -74,6 +74,7 @@ const SNAPSHOT_WIDTHS = Uint8Array.from({ length: 256 }, (_, byte) => {
 });
 /** V8 copies a shorter substring instead of making it a view. */
 const MIN_VIEW_LENGTH = 13;
+/** From this length on, `detachString` avoids JSON. */
 const MIN_LONG_LENGTH = 500;
 const BEYOND_LATIN_1 = /[\u0100-\uffff]/;
 const decoder = new TextDecoder();
