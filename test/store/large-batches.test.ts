@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { unbatchLink } from '../../src/chain.ts';
+import { isShortEnough } from '../../src/io/udp/udp-messenger.ts';
 import { HeartbeatStoreReplica } from '../../src/store/replicas.ts';
 import { HarnessCluster } from '../support/harness-cluster.ts';
 
@@ -14,20 +15,26 @@ function start(areAllNew = true) {
   return cluster;
 }
 
-/** Sends a burst of long writes. Returns the number of them in the largest link. */
-function burst(cluster: HarnessCluster) {
+/** Sends a burst of long writes. Returns the number of them in the first batch. */
+function burst(cluster: HarnessCluster, command = COMMAND) {
   const [sentBefore, repliesBefore] = [cluster.sent.length, cluster.master.replies.length];
-  for (let n = 0; n < 14; n += 1) cluster.request(COMMAND);
+  for (let n = 0; n < 14; n += 1) cluster.request(command);
   cluster.wait(1);
   assert.equal(cluster.master.replies.length - repliesBefore, 14);
   const sizes = cluster.sent.slice(sentBefore).map(({ message }) => {
     return message.type === 'accept' ? unbatchLink(message.proposalValue).length : 0;
   });
-  return Math.max(...sizes);
+  return sizes.find((size) => size > 1);
 }
 
 test('a master makes large batches only if all peers are known to understand them', () => {
   assert.deepEqual([burst(start(true)), burst(start(false))], [LARGE, SMALL]);
+});
+
+test('a master that cannot send a large batch makes one as large as a value', () => {
+  const cluster = start();
+  cluster.master.environment.messenger.canCarry = (link) => isShortEnough(link, 40_000);
+  assert.equal(burst(cluster, `set k ${'x'.repeat(10_000)}`), 3);
 });
 
 test('batches stay small for a while after an accept had to be sent again', () => {

@@ -1,7 +1,9 @@
 /**
  * A preload that gives a server's UDP sockets the faults in its URL's query:
  *
- *   lossy                   Loses every 13th long packet to a peer. A datagram needs all its packets.
+ *   loses-every=N           Loses every Nth long packet to a peer. A datagram needs all its packets.
+ *   small-receive-buffer    Keeps the system's default size, which is 208 kB on Linux.
+ *   small-send-buffer       Refuses to send more than 9,216 bytes, the default of macOS.
  *   follower                Loses each prepare, so that the server never becomes master.
  *   dies-after-long-accept  Kills the server when it has saved a long link, and wants to say so.
  */
@@ -10,7 +12,7 @@ import { readFileSync } from 'node:fs';
 
 const PACKET_BYTES = 1_400;
 const LONG_BYTES = 1_000;
-const LOSS_PERIOD = 13;
+const SMALL_SEND_BUFFER_BYTES = 9_216;
 
 const faults = new URL(import.meta.url).searchParams;
 const cluster = JSON.parse(readFileSync(process.argv[process.argv.indexOf('--cluster') + 1]));
@@ -19,12 +21,17 @@ const peerPorts = Object.values(cluster).map((address) => Number(address.split('
 const packetCounts = new Map();
 let hasReceivedLong = false;
 
-function isLost({ length }, port) {
+function isLost({ length }, port, period) {
   if (length < LONG_BYTES || !peerPorts.includes(port)) return false;
   const before = packetCounts.get(port) ?? 0;
   const after = before + Math.ceil(length / PACKET_BYTES);
   packetCounts.set(port, after);
-  return Math.floor(after / LOSS_PERIOD) > Math.floor(before / LOSS_PERIOD);
+  return Math.floor(after / period) > Math.floor(before / period);
+}
+
+if (faults.has('small-receive-buffer')) Socket.prototype.setRecvBufferSize = () => {};
+if (faults.has('small-send-buffer')) {
+  Socket.prototype.getSendBufferSize = () => SMALL_SEND_BUFFER_BYTES;
 }
 
 const { send, emit } = Socket.prototype;
@@ -39,7 +46,11 @@ Object.assign(Socket.prototype, {
       process.kill(process.pid, 'SIGKILL');
     }
     if (faults.has('follower') && hasType('prepare')) return;
-    if (faults.has('lossy') && isLost(bytes, port)) return;
+    if (faults.has('loses-every') && isLost(bytes, port, Number(faults.get('loses-every')))) return;
+    if (faults.has('small-send-buffer') && bytes.length > SMALL_SEND_BUFFER_BYTES) {
+      setImmediate(rest.at(-1), Object.assign(new Error('too long'), { code: 'EMSGSIZE' }));
+      return;
+    }
     send.call(this, bytes, port, ...rest);
   },
 });

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
+import { JournalFile } from '../../../src/io/disk/journal-file.ts';
+import type { ServerState } from '../../../src/state.ts';
 import {
   assertPrints,
   type Cluster,
@@ -25,8 +27,8 @@ function start(t: TestContext, cluster: Cluster, uid: string, faults: string) {
 
 test('a long value is chosen although every transmission loses a part of it', async (t) => {
   const cluster = await prepareCluster(t);
-  start(t, cluster, 'A', 'lossy');
-  start(t, cluster, 'B', 'lossy&follower');
+  start(t, cluster, 'A', 'loses-every=13');
+  start(t, cluster, 'B', 'loses-every=13&follower');
   assertPrints(await client(cluster, 'A', `set key ${VALUE}`, ...PATIENT), /ok/);
 });
 
@@ -40,8 +42,39 @@ test('a new master fetches a long accepted link, although every promise loses a 
   for (const program of [a, writer]) program.signal('SIGKILL');
   await Promise.all([a.exited, writer.exited]);
 
-  start(t, cluster, 'B', 'lossy&follower');
-  start(t, cluster, 'C', 'lossy');
+  start(t, cluster, 'B', 'loses-every=13&follower');
+  start(t, cluster, 'C', 'loses-every=13');
   const { stdout, stderr } = await client(cluster, 'C', '--read', 'get key', ...PATIENT);
   assert.ok(stdout.includes(VALUE), stdout + stderr);
 });
+
+/** Makes the server that is furthest ahead the only one to have accepted a large batch from A. */
+function acceptLargeBatch(cluster: Cluster, uids: readonly string[]) {
+  const files = uids.map((uid) => new JournalFile(cluster.stateDirectory, uid));
+  const [{ file, state }] = files
+    .map((file) => ({ file, state: file.load() as ServerState }))
+    .toSorted((a, b) => b.state.instanceNumber - a.state.instanceNumber);
+  const batch = [1, 2, 3, 4, 5].map((n) => {
+    return { update: `set key${n} ${VALUE}`, id: `A-00000000-${n}` };
+  });
+  const id = { number: 1_000, uid: 'A' };
+  const acceptedValue = { batch, id: 'A-00000000-6' };
+  file.save({ ...state, promisedId: id, acceptedId: id, acceptedValue });
+  for (const each of files) each.close();
+}
+
+for (const fault of ['loses-every=3', 'small-receive-buffer', 'small-send-buffer']) {
+  test(`one of two candidates gets a large accepted batch chosen: ${fault}`, async (t) => {
+    const cluster = await prepareCluster(t);
+    const uids = ['B', 'C'];
+    const servers = uids.map((uid) => start(t, cluster, uid, ''));
+    for (const uid of uids) assertPrints(await client(cluster, uid, 'set a 1', ...PATIENT), /ok/);
+    for (const server of servers) server.signal('SIGKILL');
+    await Promise.all(servers.map(({ exited }) => exited));
+    acceptLargeBatch(cluster, uids);
+
+    for (const uid of uids) start(t, cluster, uid, fault);
+    const { stdout, stderr } = await client(cluster, 'C', '--read', 'get key5', ...PATIENT);
+    assert.ok(stdout.includes(VALUE), stdout + stderr);
+  });
+}
