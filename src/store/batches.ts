@@ -175,7 +175,7 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
         const batch = this.collectBatch(maxBytes);
         if (batch.length < 2) return head;
         const link: BatchLink = { batch, id: this.newLinkId() };
-        // Some systems have a lower datagram size limit. Then try again with half the size.
+        // Some systems have a lower datagram size limit. Then try again with a smaller batch.
         if (messenger.canCarry?.(link) ?? true) return link;
       }
     }
