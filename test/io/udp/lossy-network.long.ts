@@ -51,9 +51,9 @@ test('a new master fetches a long accepted link, although every promise loses a 
 /** Makes the server that is furthest ahead the only one to have accepted a large batch from A. */
 function acceptLargeBatch(cluster: Cluster, uids: readonly string[]) {
   const files = uids.map((uid) => new JournalFile(cluster.stateDirectory, uid));
-  const [{ file, state }] = files
+  const { file, state } = files
     .map((file) => ({ file, state: file.load() as ServerState }))
-    .toSorted((a, b) => b.state.instanceNumber - a.state.instanceNumber);
+    .reduce((a, b) => (a.state.instanceNumber >= b.state.instanceNumber ? a : b));
   const batch = [1, 2, 3, 4, 5].map((n) => {
     return { update: `set key${n} ${VALUE}`, id: `A-00000000-${n}` };
   });
