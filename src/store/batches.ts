@@ -40,6 +40,7 @@ import type { UpdateQueue } from '../update-queue.ts';
 import { encodedBytes } from '../validation/encoded-bytes.ts';
 import { isGroup } from './groups.ts';
 import { budgetBytes, MEMORY_BUDGETS } from './machine/memory.ts';
+import type {} from './machine/state-machine.ts'; // declares `allHaveVersion`
 import { type BatchLink, isBatch } from './messages/links.ts';
 import { MAX_BATCH_LINKS, MIN_LINK_BYTES } from './messages/messages.ts';
 
