@@ -6,6 +6,8 @@
 /** Captures the name that a line at the top level of a file declares. */
 const TOP_LEVEL =
   /^(?:export )?(?:abstract |async )?(?:function|class|interface|type|const|let)\*? (\w+)/;
+/** Matches a line at the top level that begins a program's own statements, and declares nothing. */
+const PROGRAM = /^(?:if|await) /;
 const CLASS = /\bclass (\w+)/;
 /** Captures the name of a method or field in the body of a class. */
 const MEMBER =
@@ -34,6 +36,7 @@ export function nameDeclarations(lines: readonly string[], indexes: readonly num
 
 function nameAt(lines: readonly string[], index: number): string | undefined {
   const path = enclosingLines(lines, index);
+  if (PROGRAM.test(path[0] ?? '')) return 'The main program';
   const classIndex = path.findIndex((line) => CLASS.test(line));
   if (classIndex === -1) return TOP_LEVEL.exec(path[0] ?? '')?.[1];
   const owner = CLASS.exec(path[classIndex] ?? '')?.[1];
