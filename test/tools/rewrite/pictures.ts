@@ -20,6 +20,9 @@ const GOLDEN_DIAGRAMS = [
   '71-one-key-at-two-servers',
 ];
 
+/** A diagram of this width can be read beside the book's code pane without scrolling. */
+const SHOWN_WIDTH_PX = 560;
+
 /** Returns the golden diagrams, and the generated pictures that the pages show. */
 export function listPictures(): DerivedFile[] {
   const golden = GOLDEN_DIAGRAMS.map((name) => {
@@ -41,7 +44,9 @@ function picturesOn(page: string): DerivedFile[] {
   return [...images].flatMap(({ 1: prefix, 2: name = '', index }) => {
     switch (prefix) {
       case 'pictures/diagrams/':
-        return inBothThemes(`src/docs/${prefix}${name}`, (theme) => drawDiagram(name, theme));
+        return inBothThemes(`src/docs/${prefix}${name}`, (theme) =>
+          drawDiagram(name, theme, SHOWN_WIDTH_PX),
+        );
       case 'pictures/stories/':
         return inBothThemes(`src/docs/${prefix}${name}`, (theme) =>
           drawLastExcerpt(page, text.slice(0, index), theme),
@@ -58,8 +63,8 @@ function inBothThemes(stem: string, draw: (theme: Theme) => string): DerivedFile
   });
 }
 
-function drawDiagram(story: string, theme: Theme): string {
-  return renderSvg(buildDiagram(eventsOfStory(story)), theme);
+function drawDiagram(story: string, theme: Theme, widthPx: number | null = null): string {
+  return renderSvg(buildDiagram(eventsOfStory(story)), theme, undefined, widthPx);
 }
 
 /** Draws the last story listing in the text above a figure. */
