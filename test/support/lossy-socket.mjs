@@ -2,7 +2,7 @@
  * A preload that gives a server's UDP sockets the faults in its URL's query:
  *
  *   loses-every=N           Loses every Nth long packet to a peer. A datagram needs all its packets.
- *   small-receive-buffer    Keeps the system's default size, which is 208 kB on Linux.
+ *   small-receive-buffer    Keeps the system's default size (208 kB on Linux), and lets bursts fill it.
  *   small-send-buffer       Refuses to send more than 9,216 bytes, the default of macOS.
  *   follower                Loses each prepare, so that the server never becomes master.
  *   dies-after-long-accept  Kills the server when it has saved a long link, and wants to say so.
@@ -12,6 +12,8 @@ import { readFileSync } from 'node:fs';
 
 const PACKET_BYTES = 1_400;
 const LONG_BYTES = 1_000;
+/** How long the server is busy when a burst begins, as if it were waiting for its disk. */
+const BUSY_MS = 50;
 const SMALL_SEND_BUFFER_BYTES = 9_216;
 
 const faults = new URL(import.meta.url).searchParams;
@@ -20,6 +22,7 @@ const peerPorts = Object.values(cluster).map((address) => Number(address.split('
 /** The number of long packets that were sent to each port. */
 const packetCounts = new Map();
 let hasReceivedLong = false;
+let nextBusyAtMs = 0;
 
 function isLost({ length }, port, period) {
   if (length < LONG_BYTES || !peerPorts.includes(port)) return false;
@@ -37,7 +40,12 @@ if (faults.has('small-send-buffer')) {
 const { send, emit } = Socket.prototype;
 Object.assign(Socket.prototype, {
   emit(name, ...args) {
-    hasReceivedLong ||= name === 'message' && args[0].length >= LONG_BYTES;
+    const isLong = name === 'message' && args[0].length >= LONG_BYTES;
+    hasReceivedLong ||= isLong;
+    if (isLong && faults.has('small-receive-buffer') && performance.now() >= nextBusyAtMs) {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, BUSY_MS);
+      nextBusyAtMs = performance.now() + BUSY_MS;
+    }
     return emit.call(this, name, ...args);
   },
   send(bytes, port, ...rest) {
