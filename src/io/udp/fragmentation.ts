@@ -14,9 +14,9 @@
  *
  * A large batch fits into no datagram. If a probe of the longest length has arrived, the batch goes
  * in a few fragments of that length, and the loss of one costs a retransmission. Otherwise it has so
- * many short fragments that it would need several, and a new master would be preempted before it
- * had the batch. So the sender marks the end of these fragments, and the receiver asks for the
- * missing ones at once.
+ * many short fragments that a lossy network would need several retransmissions, during which a rival
+ * could preempt a new master. So the sender marks the end of the short fragments, and the receiver
+ * asks for the missing ones at once.
  *
  * Support for fragments and probes is optional. A peer therefore gets whole messages unless it has
  * recently sent a fragment, a probe or an acknowledgement.
@@ -110,7 +110,7 @@ export interface OutgoingDatagrams {
 
 /** The result of handling a received datagram. */
 export interface ReassemblyResult {
-  /** The complete message; null if fragments are missing, or if the datagram has no part of one. */
+  /** The complete message; null if fragments are missing, or for a probe, an end mark or an answer. */
   readonly whole: Uint8Array | null;
   /** The answer to a probe or to the end of some fragments, which the caller must send back. */
   readonly answer: Uint8Array | null;
@@ -199,7 +199,7 @@ export class Fragmenter {
     return { datagrams, probe: withHeader({ kind: PROBE }, payload) };
   }
 
-  /** Handles a received datagram: a whole message, or one of the kinds of this file. */
+  /** Handles a received datagram: a whole message, a fragment, or one about probes or repairs. */
   receive(from: string, datagram: Uint8Array): ReassemblyResult {
     const peer = this.#getOrAddPeer(from);
     const now = this.#now();
