@@ -365,7 +365,9 @@ test('a node whose directory is removed confirms nothing, and stops', NEEDS_UNLI
   const { start, stateDirectory } = await prepareNodes(t, 'A');
   const node = await start('A', COUNTER);
   await node.propose(1, PATIENT);
-  removeTree(stateDirectory);
+  // The command is sent right after this callback. A timer between the two could renew the stamp,
+  // and so stop the node before it has sent anything.
+  setImmediate(removeTree, stateDirectory);
   await assertFails(node.propose(2, PATIENT), 'OUTCOME_UNKNOWN');
   assert.equal((await node.stopped)?.code, 'STORAGE');
 });
