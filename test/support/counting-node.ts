@@ -7,7 +7,8 @@ import { writeSync } from 'node:fs';
 import { startNode } from '../../src/library/exports/index.ts';
 
 const [uid = '', cluster = '', stateDirectory = '', limit = 'Infinity'] = process.argv.slice(2);
-let applyCount = 0;
+/** The sum before each applied command. It is a set, because a node may call `apply` repeatedly. */
+const applied = new Set<number>();
 const node = await startNode({
   uid,
   cluster: JSON.parse(cluster),
@@ -17,7 +18,7 @@ const node = await startNode({
     // `runs` counts the commands of each process, so that a repeated command shows.
     initial: { sum: 0, runs: {} as Record<string, number> },
     apply: ({ sum, runs }, run: string) => {
-      applyCount += 1;
+      applied.add(sum);
       const count = (runs[run] ?? 0) + 1;
       const state = { sum: sum + 1, runs: { ...runs, [run]: count } };
       return { state, result: { sum: state.sum, count } };
@@ -34,7 +35,14 @@ node.subscribe(({ state, revision }) => print({ type: 'told', sum: state.sum, re
 for (let sent = 1; sent <= Number(limit); sent += 1) {
   const start = now();
   const { sum, count } = await node.propose(run, options);
-  print({ type: 'write', sum, start, end: now(), isOnce: count === sent, applyCount });
+  print({
+    type: 'write',
+    sum,
+    start,
+    end: now(),
+    isOnce: count === sent,
+    applyCount: applied.size,
+  });
   if (sent % 4 !== 0) continue;
   const readStart = now();
   print({ type: 'read', sum: (await node.read(options)).sum, start: readStart, end: now() });
