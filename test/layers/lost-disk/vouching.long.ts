@@ -229,8 +229,10 @@ for (const flags of MODES) {
       await Promise.all([b.start(), c.start()]);
       await says(b, /the files of B may be a copy, so it asks A /);
       assert.equal((await read('B', '--timeout', '2000')).code, 1);
+      assert.ok(!b.program.hasEnded, 'only A knows of the later state');
       await a.start(...apart(cluster, 'A'));
-      await assertStops(b, /its state is an old copy: A has seen a later one/);
+      // A passes its save counts on to C, so either of them may be the first to answer B.
+      await assertStops(b, /its state is an old copy: [AC] has seen a later one/);
       assertPrints(await read('C'), /confirmed/);
     });
 
