@@ -244,6 +244,12 @@ export function explainWarning(warning: ServerWarning, options: AdviceOptions): 
         `the nodes ${uid} and ${warning.peer} ignore each other, because they do not have the ` +
           'same key: give all nodes the same secret in the option key',
       );
+    case 'too old':
+      return new NodeError(
+        'NETWORK',
+        `node ${uid} ignores ${warning.peer}, whose release of this package is too old: ` +
+          `upgrade ${warning.peer}, and start it with the same stateDirectory`,
+      );
     case 'lookup failed':
       return new NodeError(
         'NETWORK',

@@ -16,8 +16,8 @@
  * took effect earlier changes nothing. This layer only creates batches. `links.ts` applies them,
  * with or without the layer.
  *
- * A batch is as large as one value at most, unless a master finds that all peers and the network can
- * take more. Two further rules bound it:
+ * A batch is as large as one value at most, unless a master finds that the network can take
+ * more. Two further rules bound it:
  *
  *   1. *A batch is a prefix of the queue, without gaps.* The replicated state records only the id
  *      of each server's last applied link. When a server finds the id of one of its queued links
@@ -40,14 +40,18 @@ import type { UpdateQueue } from '../update-queue.ts';
 import { encodedBytes } from '../validation/encoded-bytes.ts';
 import { isGroup } from './groups.ts';
 import { budgetBytes, MEMORY_BUDGETS } from './machine/memory.ts';
-import type {} from './machine/state-machine.ts'; // declares `allHaveVersion`
 import { type BatchLink, isBatch } from './messages/links.ts';
 import { MAX_BATCH_LINKS, MIN_LINK_BYTES } from './messages/messages.ts';
 
+declare module '../environment.ts' {
+  interface Messenger {
+    /** Tests whether a message may take several datagrams. The default is false. */
+    carriesLargeBatches?(): boolean;
+  }
+}
+
 /** The time after which a master stops yielding. Under many reads, each yield takes long. */
 const MAX_YIELD_MS = 5;
-/** The first `PROTOCOL_VERSION` in which a batch may be larger than a value. */
-const LARGE_BATCHES_SINCE = 4;
 /** How long batches stay small after a retransmission, because a network may be losing packets. */
 const AFTER_RETRANSMISSION_MS = 60_000;
 /** How long they stay small after a message from a peer that lags by more than `MAX_LAG` links. */
@@ -74,8 +78,8 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
      */
     protected get maxBatchBytes(): number {
       const { clock, messenger } = this.environment;
-      const isUnderstood = messenger.allHaveVersion?.(LARGE_BATCHES_SINCE) ?? false;
-      const mayBeLarge = isUnderstood && this.isMaster && clock.now() >= this.#smallUntilMs;
+      const isCarried = messenger.carriesLargeBatches?.() ?? false;
+      const mayBeLarge = isCarried && this.isMaster && clock.now() >= this.#smallUntilMs;
       const largeBytes = mayBeLarge ? budgetBytes(MEMORY_BUDGETS.batch, this.environment) : 0;
       return Math.max(MAX_VALUE_BYTES, largeBytes);
     }

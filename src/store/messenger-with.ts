@@ -1,5 +1,6 @@
 /** Wraps a messenger, to intercept some of what a replica sends. */
 import type { Messenger } from '../environment.ts';
+import type {} from './batches.ts'; // declares `carriesLargeBatches`
 import type {} from './machine/state-machine.ts'; // declares the methods that guard an upgrade
 
 /** Returns a messenger that has the methods in `overrides`, and leaves the rest to `messenger`. */
@@ -12,7 +13,7 @@ export function messengerWith(messenger: Messenger, overrides: Partial<Messenger
     waitsFor: () => messenger.waitsFor?.() ?? [],
     olderThan: (minVersion) => messenger.olderThan?.(minVersion) ?? [],
     unheard: () => messenger.unheard?.() ?? [],
-    allHaveVersion: (minVersion) => messenger.allHaveVersion?.(minVersion) ?? false,
+    carriesLargeBatches: () => messenger.carriesLargeBatches?.() ?? false,
   };
   return { ...delegate, ...overrides };
 }

@@ -13,9 +13,6 @@
  * **Only the master answers,** although the rule would let any server do so. A follower may learn
  * of a write before the master does. If that master has `--lease-reads`, it would then answer with
  * an older value than the follower did. As it is, servers with and without the flag can be mixed.
- *
- * A follower of release 2.0 ignores a poll. While the master has such a peer, it reads through the
- * chain.
  */
 
 import type { RequestId } from '../chain.ts';
@@ -27,8 +24,6 @@ import type { QuorumReads, ReadRound } from './quorum-reads.ts';
 
 /** If a round has waited this long, the next read or retry that arrives repeats its poll. */
 export const REPEAT_POLL_AFTER_MS = 100;
-/** The first `PROTOCOL_VERSION` in which the follower of a master answers a poll. */
-const FOLLOWERS_REPORT_SINCE = 3;
 
 const NO_QUORUM_READS = provisionalRefusal(
   'quorum reads are not supported by a server with --lease-reads: read without --quorum',
@@ -57,15 +52,10 @@ export function ReadRounds<TBase extends Constructor<QuorumReads>>(Base: TBase) 
       if (isQuorumRead && this.environment.hasLeaseReads === true) {
         return this.refuseClient(client, requestId, NO_QUORUM_READS);
       }
-      // `Store` redirects a query to the master, or answers it from memory or through the chain.
-      if (this.#mayPoll)
+      // `Store` redirects a query to the master, or answers it from memory.
+      if (this.mayAnswer && !this.mayReadMemory)
         super.receiveFromClient(client, { type: 'quorum_query', requestId, query });
       else super.receiveFromClient(client, { type: 'query', requestId, query, isLocal: false });
-    }
-
-    get #mayPoll(): boolean {
-      const olderPeers = this.environment.messenger.olderThan?.(FOLLOWERS_REPORT_SINCE) ?? [];
-      return this.mayAnswer && !this.mayReadMemory && olderPeers.length === 0;
     }
 
     /** A new read never joins the current round: its reports may be older than the read. */

@@ -389,6 +389,7 @@ suite('NodeHost warns', () => {
     check({ kind: 'keeps rejecting', source: 'B', why: 'no' }, 'NETWORK', /message from B: no/);
     const invalid = { kind: 'invalid message', peer: 'B', type: 'nack', why: 'invalid x' } as const;
     check(invalid, 'NETWORK', /message "nack" from B: invalid x\. Check .* same release/);
+    check({ kind: 'too old', peer: 'B' }, 'NETWORK', /too old: upgrade B/);
     check({ kind: 'loopback', why: '', wildcard: '[::]:1' }, 'NETWORK', /:1 in the option listen/);
     check({ kind: 'rejoin stuck' }, 'STATE_LOST', /from those files.*Back up and recover/);
   });

@@ -9,9 +9,9 @@ import { HarnessCluster } from '../support/harness-cluster.ts';
 const COMMAND = `set k ${'x'.repeat(15_000)}`;
 const [SMALL, LARGE] = [2, 11];
 
-function start(areAllNew = true) {
+function start(isCarried = true) {
   const cluster = new HarnessCluster(HeartbeatStoreReplica);
-  cluster.master.environment.messenger.allHaveVersion = () => areAllNew;
+  cluster.master.environment.messenger.carriesLargeBatches = () => isCarried;
   return cluster;
 }
 
@@ -27,7 +27,7 @@ function burst(cluster: HarnessCluster, command = COMMAND) {
   return sizes.find((size) => size > 1);
 }
 
-test('a master makes large batches only if all peers are known to understand them', () => {
+test('a master makes large batches only if its messenger carries them', () => {
   assert.deepEqual([burst(start(true)), burst(start(false))], [LARGE, SMALL]);
 });
 

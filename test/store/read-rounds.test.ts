@@ -115,16 +115,6 @@ suite('ReadRounds', () => {
     assert.deepEqual(master.read(1e6).report('B').outcomes.slice(1), ['1000000 found']);
   });
 
-  test('reads through the chain while a peer runs a release that does not report', () => {
-    const master = new Master();
-    const { messenger } = master.environment;
-    messenger.olderThan = (minVersion) => (minVersion > 2 ? ['C'] : []);
-    assert.deepEqual(master.read(1).outcomes, []);
-    assert.deepEqual([master.choose().outcomes, master.polls], [['1 found'], []]);
-    messenger.olderThan = () => [];
-    assert.deepEqual(master.read(2).report('C').outcomes, ['1 found', '2 found']);
-  });
-
   test('answers from memory with lease reads', () => {
     const master = new Master(true).read(1);
     assert.deepEqual([master.outcomes, master.polls], [['1 found'], []]);

@@ -39,6 +39,7 @@ function causesOfRejections(source: string): ServerWarning[] {
   return [
     { kind: 'other cluster', source, theirs: '', ours: '' },
     { kind: 'other key', peer: source },
+    { kind: 'too old', peer: source },
     { kind: 'storage ids differ', peer: source, uid: source },
   ];
 }

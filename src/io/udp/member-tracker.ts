@@ -97,11 +97,6 @@ export class MemberTracker {
     return silentPeers;
   }
 
-  /** Tests whether every peer is known to have at least `minVersion`. */
-  allHaveVersion(minVersion: number): boolean {
-    return this.#peers.every((uid) => (this.#peerVersions.get(uid) ?? 0) >= minVersion);
-  }
-
   get #peers(): readonly Uid[] {
     const members = this.#members;
     const uids = members === null ? [...this.#configuredAddresses.keys()] : Object.keys(members);

@@ -5,14 +5,13 @@ import { readClaim, readStorageMessage } from '../../layers/lost-disk/storage-id
 import type { Claim, Conflict } from '../../layers/lost-disk/storage-ids.ts';
 import type { Vouching } from '../../layers/lost-disk/vouching.ts';
 
-/** Matches how release 1.22 and earlier end a message: with storage ids in white space. */
-const UNREADABLE_IDS = /[ \t]\n$/;
-
 export class PeerCheck {
   /** Whether a client has needed this server's vote during the wait. */
   hasKeptClientWaiting = false;
   readonly #vouching: Vouching;
   readonly #onDisagreement: (peer: Uid, uid: Uid) => void;
+  /** The peers that were refused as too old. A report names no version, so it does not show that. */
+  readonly #tooOld = new Set<Uid>();
 
   /** `onDisagreement` is called when `peer` and this server have different ids for server `uid`. */
   constructor(vouching: Vouching, onDisagreement: (peer: Uid, uid: Uid) => void) {
@@ -45,14 +44,21 @@ export class PeerCheck {
   receiveStorageMessage(from: Uid, fields: DatagramFields): string | null {
     const message = readStorageMessage(fields);
     if (typeof message === 'string') return message;
+    // A peer that asks has been restarted, perhaps after an upgrade.
+    if (message.type === 'storage_query') this.#tooOld.delete(from);
+    if (this.#tooOld.has(from)) return 'its release is too old';
     return this.#explain(from, this.#vouching.receive(from, message));
   }
 
-  /** Notes a message that arrives while the server waits. It may end the wait. */
-  noteWhileWaiting(from: Uid, fields: DatagramFields, datagram: Uint8Array): void {
-    const keepsIds =
-      'storageIds' in fields || UNREADABLE_IDS.test(String.fromCharCode(...datagram.subarray(-2)));
-    if (keepsIds) this.#vouching.askAgain(from);
+  /** Notes whether a peer's release is too old. If so, the peer cannot vouch. */
+  noteRelease(peer: Uid, isTooOld: boolean): void {
+    if (isTooOld) this.#tooOld.add(peer);
+    else this.#tooOld.delete(peer);
+  }
+
+  /** Notes a valid message that arrives while the server waits. It may end the wait. */
+  noteWhileWaiting(from: Uid, fields: DatagramFields): void {
+    if ('storageIds' in fields) this.#vouching.askAgain(from);
     else this.#vouching.takeWordOf(from);
   }
 

@@ -18,8 +18,10 @@ import {
   isPeerMessage,
   MAX_DATAGRAM_BYTES,
   MAX_MESSAGE_BYTES,
+  MIN_PROTOCOL_VERSION,
   PROTOCOL_VERSION,
   parseDatagram,
+  protocolVersionOf,
   schemaOf,
   validateClusterName,
 } from '../../datagrams.ts';
@@ -127,12 +129,13 @@ export class UdpMessenger implements Messenger {
     const { fields } = parsed;
     if (this.#meetNewMember(peer, fields, source)) return;
     if (isStorageMessage(fields)) return this.#receiveStorageMessage({ ...arrival, fields });
+    if (peer !== null && this.#rejectIfTooOld(peer, protocolVersionOf(fields, body))) return;
     this.#decodeAndDeliver(this.#receiver, { ...arrival, fields });
   }
 
   /** Validates a message, and calls the replica: `receiveFromClient`, or `receive` for a peer. */
   #decodeAndDeliver(receiver: Receiver, arrival: ParsedArrival): void {
-    const { body, fields, peer, client, source } = arrival;
+    const { fields, peer, client, source } = arrival;
     const knownServers = receiver.knownServers ?? [...this.#configuredAddresses.keys()];
     const decoded = decodeFields(fields, knownServers, this.#clusterName);
     if ('rejected' in decoded) {
@@ -157,8 +160,7 @@ export class UdpMessenger implements Messenger {
     if (!isPeerMessage(message)) {
       return this.#reject(peer, `${message.type} is not a message between servers`);
     }
-    this.#tracker?.recordProtocolVersion(peer, Number(fields['protocolVersion'] ?? 1));
-    if (this.#isWaiting) this.#peerCheck?.noteWhileWaiting(peer, fields, body);
+    if (this.#isWaiting) this.#peerCheck?.noteWhileWaiting(peer, fields);
     if (this.#isWaiting) return;
     const storageIdError = this.#peerCheck?.admit(peer, fields) ?? null;
     if (storageIdError !== null) {
@@ -311,8 +313,8 @@ export class UdpMessenger implements Messenger {
     return this.#tracker?.unheard() ?? [];
   }
 
-  allHaveVersion(minVersion: number): boolean {
-    return this.#tracker?.allHaveVersion(minVersion) ?? false;
+  carriesLargeBatches(): boolean {
+    return this.#tracker !== null;
   }
 
   get #isWaiting(): boolean {
@@ -434,6 +436,18 @@ export class UdpMessenger implements Messenger {
       });
   }
 
+  /** Records a peer's protocol version. If that is too old, rejects its message and returns true. */
+  #rejectIfTooOld(peer: Uid, version: number | null): boolean {
+    const isTooOld = version !== null && version < MIN_PROTOCOL_VERSION;
+    this.#tracker?.recordProtocolVersion(peer, version ?? MIN_PROTOCOL_VERSION);
+    this.#peerCheck?.noteRelease(peer, isTooOld);
+    if (!isTooOld) return false;
+    const why = `its release is too old: protocol version ${version}, not ${MIN_PROTOCOL_VERSION} or above`;
+    this.#reject(peer, why, /* isFromServer */ false);
+    this.#warn({ kind: 'too old', peer });
+    return true;
+  }
+
   /**
    * Handles a message of an unknown type. If it is a request that needs a flag that this server
    * lacks, such as `--store`, or if it names a different cluster, rejects it with that explanation
@@ -529,6 +543,8 @@ export type NetworkWarning =
     }
   /** A datagram from a peer's address has another key, or only one side has a key. */
   | { readonly kind: 'other key'; readonly peer: Uid }
+  /** A peer runs a release before the previous one, so all its messages are rejected. */
+  | { readonly kind: 'too old'; readonly peer: Uid }
   /** The lookup of a peer's host has failed. It is retried. */
   | { readonly kind: 'lookup failed'; readonly why: string }
   /**

@@ -123,6 +123,11 @@ export function adviceForWarning(warning: ServerWarning, options: AdviceOptions)
         `${options.uid} and ${warning.peer} ignore each other: they do not have the same key.`,
         'Restart all servers with the same key in --key-file or PAXOS_KEY.',
       ];
+    case 'too old':
+      return [
+        `${options.uid} ignores ${warning.peer}, whose release is too old to work with this one.`,
+        `Stop ${warning.peer}, install this release, and start it with the same state directory.`,
+      ];
     case 'lookup failed':
       return []; // a trace event says why, and when the lookup is retried
     case 'loopback':

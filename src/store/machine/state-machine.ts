@@ -56,8 +56,6 @@ declare module '../../environment.ts' {
      * version is unknown. After a few seconds, it assumes that they are down, and returns none.
      */
     unheard?(): readonly Uid[];
-    /** Tests whether every peer has sent a message, and its latest had at least `minVersion`. */
-    allHaveVersion?(minVersion: number): boolean;
   }
 }
 

@@ -30,6 +30,7 @@
 import { isLease, type Link, parseRequestId, type RequestId } from '../../chain.ts';
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Refusal } from '../../contracts.ts';
+import { MIN_PROTOCOL_VERSION } from '../../datagrams.ts';
 import type { ClientAddress, Timer } from '../../environment.ts';
 import { provisionalRefusal } from '../../layers/clients/messages.ts';
 import { REQUEST_EXPIRY_MS } from '../../layers/clients/requests.ts';
@@ -309,6 +310,9 @@ export function MemberChanges<TBase extends Constructor<Members>>(Base: TBase) {
       const isSilent = (uid: Uid) => instanceOf(uid) === null || movingVoters.includes(uid);
       const silent = voters.filter(isSilent);
       const added = Object.keys(vote).filter((uid) => !uids.includes(uid));
+      const tooOld = this.environment.messenger.olderThan?.(MIN_PROTOCOL_VERSION) ?? [];
+      const refused = added.find((uid) => tooOld.includes(uid));
+      if (refused !== undefined) return STORE_REASON.newVoterTooOld(refused);
       const missing = added.find(isSilent);
       if (missing !== undefined && !isForced) return STORE_REASON.newVoterSilent(missing);
       if (voters.length - silent.length < quorumOf(voters.length)) {

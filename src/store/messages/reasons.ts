@@ -9,6 +9,8 @@ export const STORE_REASON = {
     `the name ${uid} was given before: take a new one, like ${freeName}`,
   newVoterSilent: (uid: string) =>
     `the new voter ${uid} does not answer: check that it was started with --join`,
+  newVoterTooOld: (uid: string) =>
+    `the new voter ${uid} runs a release that is too old: upgrade it`,
   newVoterBehind: (uid: string, reached: number | null, open: number) =>
     `the new voter ${uid} is only at instance ${reached} of ${open}: wait until it has caught up`,
   noQuorum: (silent: string, verb: 'does' | 'do', pronoun: 'it' | 'them', voters: string) =>

@@ -14,6 +14,7 @@ import { createSharedKey, NO_AUTHENTICATION } from '../../../src/io/udp/envelope
 import { Fragmenter, SAFE_DATAGRAM_BYTES } from '../../../src/io/udp/fragmentation.ts';
 import { MemberTracker } from '../../../src/io/udp/member-tracker.ts';
 import { openSocket, SEND_BUFFER_BYTES } from '../../../src/io/udp/open-socket.ts';
+import { PeerCheck } from '../../../src/io/udp/peer-check.ts';
 import { RejectionStreaks } from '../../../src/io/udp/rejection-streaks.ts';
 import {
   isShortEnough,
@@ -24,7 +25,11 @@ import {
 import { UdpTransport } from '../../../src/io/udp/udp-transport.ts';
 import { provisionalRefusal } from '../../../src/layers/clients/messages.ts';
 import type { PeerMessage, Reply } from '../../../src/messages.ts';
-import { encodeDatagram, PROTOCOL_VERSION } from '../../../src/trace/all-datagrams.ts';
+import {
+  encodeDatagram,
+  MIN_PROTOCOL_VERSION,
+  PROTOCOL_VERSION,
+} from '../../../src/trace/all-datagrams.ts';
 import type { TraceEvent } from '../../../src/trace/events.ts';
 import { freePort, hasIpv6 } from '../../support/processes.ts';
 
@@ -224,14 +229,11 @@ suite('A UdpMessenger', () => {
     const opened = await openCluster(t, cluster, { Tracker: MemberTracker });
     const { messenger } = opened;
     assert.deepEqual(messenger.unheard(), ['B']);
-    assert.equal(messenger.allHaveVersion(1), false);
     (await openCluster(t, cluster, {}, 'B')).messenger.send(['A'], HELLO);
     await opened.waitForEvents('receive', 1);
     assert.deepEqual(messenger.unheard(), []);
     assert.deepEqual(messenger.olderThan(PROTOCOL_VERSION), []);
     assert.deepEqual(messenger.olderThan(PROTOCOL_VERSION + 1), ['B']);
-    assert.equal(messenger.allHaveVersion(PROTOCOL_VERSION), true);
-    assert.equal(messenger.allHaveVersion(PROTOCOL_VERSION + 1), false);
   });
 
   test('reaches a peer whose host name resolves only after startup', async (t) => {
@@ -531,6 +533,58 @@ test("a messenger reports a peer's invalid message by type and field, and as no 
   ]);
   assert.equal(streak.mock.callCount(), 0);
 });
+
+const helloWith = (fields: object) => JSON.stringify({ ...HELLO, cluster: 'A B', ...fields });
+const TOO_OLD = [
+  ['2.0', helloWith({ protocolVersion: 2 })],
+  ['1.22', `${helloWith({})}${' \t'.repeat(30)} \n`],
+] as const;
+
+for (const [release, text] of TOO_OLD) {
+  test(`a messenger refuses a peer of release ${release}, but not a reader's own server`, async (t) => {
+    const peer = await openPeer(t);
+    const warnings: unknown[] = [];
+    const options = {
+      onWarning: (warning: unknown) => warnings.push(warning),
+      Tracker: MemberTracker,
+    };
+    const a = await openA(t, `${HOST}:${peer.port}`, options);
+    peer.send(a.port, text);
+    await a.waitForEvents('reject', 1);
+    assert.deepEqual([a.received, warnings], [[], [{ kind: 'too old', peer: 'B' }]]);
+    assert.deepEqual(a.messenger.olderThan(MIN_PROTOCOL_VERSION), ['B']);
+    peer.send(a.port, helloWith({ protocolVersion: MIN_PROTOCOL_VERSION }));
+    peer.send(a.port, `${helloWith({})} \n`);
+    await a.waitForEvents('receive', 2);
+    assert.deepEqual(a.messenger.olderThan(MIN_PROTOCOL_VERSION), []);
+  });
+
+  test(`a waiting server does not take the word of a peer of release ${release}`, async (t) => {
+    const peer = await openPeer(t);
+    const { port, messenger } = await openA(t, `${HOST}:${peer.port}`);
+    const heard: string[] = [];
+    const words = new EventEmitter();
+    const vouching = {
+      doubt: 'new',
+      receive: (_from: string, { type }: { type: string }) => {
+        heard.push(type);
+        return null;
+      },
+      takeWordOf: () => words.emit('word'),
+    };
+    const receiver = { cluster: 'A B', receive: assert.fail, receiveFromClient: assert.fail };
+    messenger.deliverTo(receiver, new PeerCheck(vouching as never, assert.fail));
+    const storageIds = { uid: 'B', id: '5e6f7a8b', peers: {}, saves: {} };
+    const [report, query] = ['storage_report', 'storage_query'].map((type) =>
+      helloWith({ type, storageIds }),
+    );
+    // The peer is then upgraded, and waits too. Last comes the word of a server without ids.
+    const texts = [text, report, query, report, helloWith({})];
+    for (const datagram of texts) peer.send(port, `${datagram}`);
+    await once(words, 'word');
+    assert.deepEqual(heard, ['storage_query', 'storage_report']);
+  });
+}
 
 test('a messenger with isLoopbackOnly reassembles a fragmented message', async (t) => {
   const peer = await openPeer(t);

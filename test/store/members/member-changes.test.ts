@@ -79,3 +79,25 @@ test('a catch-up with a copy of the same members keeps an answer that awaits a r
   server.replica['applyChosenLinks']([read]);
   assert.match(JSON.stringify(server.replies.at(-1)), /"refused".*there is no member X/);
 });
+
+test('a member whose release is too old gets no vote, even by force', () => {
+  const { server } = startAfterJoin();
+  const { replica } = server;
+  server.environment.messenger.olderThan = () => ['D'];
+  const change = { ...parseMembersChange('vote D'), isForced: true };
+  replica.receiveFromClient('client', {
+    type: 'change',
+    requestId: '0123456789abcdef-2-2',
+    ...change,
+  });
+  for (const uid of 'BC') {
+    const { question } = server.lastSent('level_request');
+    replica.receive(uid, { type: 'level', instanceNumber: 2, question });
+  }
+  server.wait(1_500);
+  replica['applyChosenLinks']([replica['nextLink']() ?? assert.fail('no read is proposed')]);
+  assert.match(
+    JSON.stringify(server.replies.at(-1)),
+    /"refused".*D runs a release that is too old/,
+  );
+});
