@@ -16,6 +16,7 @@ for (const [folder, uids, flags, { read, found, write }] of [
   ['1.22/store', 'AB', ['--store', '--members'], KEY], // C was removed
   ['1.22/leaderless', 'ABC', ['--leaderless'], KEY],
   ['2.0/plain', 'AB', [], VALUE], // C answers by its files
+  ['3.0/plain', 'AB', [], VALUE],
   ['2.0/store', 'AB', ['--store', '--members'], KEY],
 ] as const) {
   test(`every server answers with the stored data, and confirms a write (${folder})`, async (t) => {
