@@ -158,6 +158,7 @@ class Run {
       hasLeaseReads,
       isUnfounded: schedule.isUnfounded === true,
       sharesDirectory: schedule.sharesDirectory === true,
+      mayFoundWithQuorum: schedule.mayFoundWithQuorum === true,
       trace: (event) => {
         this.#observe(event);
         onEvent(event, this.#world);

@@ -31,6 +31,12 @@ export function followLinks(path: string): string {
   return process.platform === 'win32' ? realpathSync(path) : realpathSync.native(path);
 }
 
+/** Returns a name that no other directory on this machine has, as long as this one is open. */
+export function identifyDirectory(path: string): string {
+  const { dev, ino } = nodeFs.statSync(path, { bigint: true });
+  return `${dev}-${ino}`;
+}
+
 /** Creates a state directory if necessary, and returns its descriptor. Throws a `Failure`. */
 export function openDirectory(path: string, fs: DirectoryCalls, platform: NodeJS.Platform): number {
   return withDirectoryErrors(path, () => {

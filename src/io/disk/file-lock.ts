@@ -21,6 +21,7 @@ import { constants } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
 import { describeError, errorCodeOf, Failure } from '../cli/failure.ts';
+import { identifyDirectory } from './directories.ts';
 import { StateDirectory } from './state-directory.ts';
 
 /** Some versions of Node pad a shorter name with zeros. Others do not, and so bind another name. */
@@ -89,8 +90,7 @@ function isLockUnavailable(error: unknown): boolean {
 async function acquire(path: string, uid: Uid): Promise<Lock> {
   const { platform } = process;
   if (PLATFORMS_WITH_EXLOCK.includes(platform)) return openExclusively(join(path, `${uid}.lock`));
-  const { dev, ino } = fs.statSync(path, { bigint: true });
-  const name = `multi-paxos-${dev}-${ino}-${uid}`;
+  const name = `multi-paxos-${identifyDirectory(path)}-${uid}`;
   if (platform === 'win32') return listenOn(`\\\\.\\pipe\\${name}`);
   if (platform !== 'linux' && platform !== 'android') {
     throw Object.assign(new Error('this platform has no lock'), { code: 'ENOSYS' });

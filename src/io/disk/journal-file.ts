@@ -29,6 +29,7 @@ import {
   type ReadChunk,
 } from '../../store/journal/journal-lines.ts';
 import { chunkReader } from './file-chunks.ts';
+import { readJournalOutline } from './journal-outline.ts';
 import { JsonStateFile } from './json-state-file.ts';
 import { createInodeCheck, type InodeCheck, OwnFile } from './own-files.ts';
 import { readStateOnDisk } from './read-state.ts';
@@ -48,6 +49,7 @@ const NEWLINE = 0x0a;
 
 export class JournalFile implements StateFile {
   readonly path: string;
+  readonly readState = readJournalOutline;
   readonly #uid: Uid;
   readonly #fs: FileSystem;
   readonly #directory: StateDirectory;
@@ -86,7 +88,7 @@ export class JournalFile implements StateFile {
     this.path = join(directory, `${uid}.journal`);
     this.#uid = uid;
     this.#fs = fs;
-    this.#ownFile = new OwnFile(this.path, fs);
+    this.#ownFile = new OwnFile(this.path, fs, readJournalOutline);
     this.#jsonFile = new JsonStateFile(directory, uid, fs, platform);
     try {
       this.#directory = new StateDirectory(directory, fs, platform);
@@ -133,7 +135,6 @@ export class JournalFile implements StateFile {
       this.#fs.fdatasyncSync(file);
       this.#directory.sync();
     });
-    this.#ownFile.encodeSaved = () => encodeJournal(state as ServerState);
     return state;
   }
 

@@ -4,8 +4,6 @@
  */
 
 import * as fs from 'node:fs';
-import { join } from 'node:path';
-import type { Uid } from '../../composable-paxos.ts';
 import { applyJournalEntry } from '../../store/journal/journal.ts';
 import { readJournalEntries } from '../../store/journal/journal-lines.ts';
 import { chunkReader } from './file-chunks.ts';
@@ -20,9 +18,9 @@ const OUTLINE_FIELDS = [
   'membership',
 ];
 
-/** Reads the outline of a server's journal; null if it has none. Throws if it is damaged. */
-export function readJournalOutline(directory: string, uid: Uid): object | null {
-  return withOpenFile(join(directory, `${uid}.journal`), fs, /* followSymlinks */ false, (file) => {
+/** Reads the outline of a journal; null if the file is missing. Throws if it is damaged. */
+export function readJournalOutline(path: string): object | null {
+  return withOpenFile(path, fs, /* followSymlinks */ false, (file) => {
     let outline: object | null = null;
     for (const line of readJournalEntries(chunkReader(file, fs))) {
       const change = { set: pickOutline(line.change.set), in: pickOutline(line.change.in) };

@@ -31,6 +31,7 @@ const CHECKSUM_DIGITS = 16;
 
 export class JsonStateFile implements StateFile {
   readonly path: string;
+  readonly readState = readJsonFile;
   isIntact = false;
   readonly #uid: Uid;
   readonly #directory: StateDirectory;
@@ -45,7 +46,7 @@ export class JsonStateFile implements StateFile {
   ) {
     this.path = join(directory, `${uid}.json`);
     this.#uid = uid;
-    this.#ownFile = new OwnFile(this.path, fs);
+    this.#ownFile = new OwnFile(this.path, fs, readJsonFile);
     this.#directory = new StateDirectory(directory, fs, platform);
   }
 
@@ -74,7 +75,6 @@ export class JsonStateFile implements StateFile {
     const { state, isIntact } = parseStateFile(bytes);
     if (isStub(state)) return null;
     this.isIntact = isIntact;
-    this.#ownFile.encodeSaved = () => bytes;
     return state;
   }
 
@@ -102,7 +102,11 @@ export class JsonStateFile implements StateFile {
  * or is a stub. Throws if it is corrupt.
  */
 export function readJsonState(directory: string, uid: Uid): ServerState | null {
-  const file = readRegularFile(join(directory, `${uid}.json`), nodeFs, /* followSymlinks */ true);
+  return readJsonFile(join(directory, `${uid}.json`));
+}
+
+function readJsonFile(path: string): ServerState | null {
+  const file = readRegularFile(path, nodeFs, /* followSymlinks */ true);
   if (file === null) return null;
   const { state } = parseStateFile(file);
   return isStub(state) ? null : (state as ServerState);

@@ -9,8 +9,8 @@
  */
 import type * as nodeFs from 'node:fs';
 import { constants } from 'node:fs';
-import { basename } from 'node:path';
-import { errorCodeOf, Failure, RECOVERY_GUIDE } from '../cli/failure.ts';
+import { errorCodeOf, Failure } from '../cli/failure.ts';
+import type { ReadState } from './conflict.ts';
 
 /** A check is skipped if a substitute for `node:fs` lacks the optional function that it needs. */
 type Reader = Pick<typeof nodeFs, 'openSync' | 'closeSync' | 'fstatSync'> &
@@ -27,21 +27,6 @@ export class FilesTakenError extends Failure {
   }
 }
 
-/**
- * Stops a server whose state file another program has changed, and keeps it from starting. Only a
- * person knows which of the two files is right. The words suit both a server and a node.
- */
-export class ConflictError extends Failure {
-  constructor(path: string) {
-    super(
-      `another program changed ${path} while it was in use. The state that this server had ` +
-        `saved is in ${path}.conflict. To go on with that state, rename it to ${basename(path)}. ` +
-        'But if the server has run twice, first see "Files removed or replaced under a running ' +
-        `server" in ${RECOVERY_GUIDE}`,
-    );
-  }
-}
-
 /** The last `bytes` of a file's contents, at the offset `at`. Only a `filler` may follow them. */
 interface Ending {
   readonly bytes: Uint8Array;
@@ -52,15 +37,18 @@ interface Ending {
 /** Remembers what a server last read or wrote in one of its files, and checks that it is there. */
 export class OwnFile {
   readonly path: string;
-  /** Encodes what was last loaded or saved; null if there is nothing worth keeping. */
+  /** Reads a state in this file's format. */
+  readonly readState: ReadState;
+  /** Encodes what this process last saved; null if it has saved nothing worth keeping. */
   encodeSaved: (() => Uint8Array) | null = null;
   /** Whether a write has failed. It may be half done, so the contents are unknown. */
   hasFailed = false;
   readonly #fs: Reader;
   #expected: Ending | 'no file' | 'anything' = 'anything';
 
-  constructor(path: string, fs: Reader) {
+  constructor(path: string, fs: Reader, readState: ReadState = () => null) {
     this.path = path;
+    this.readState = readState;
     this.#fs = fs;
   }
 

@@ -1,10 +1,12 @@
 /** The files of other servers in a state directory: see `layers/lost-disk/shared-directory.ts`. */
 import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Uid } from '../../composable-paxos.ts';
 import type { IdRecord } from '../../layers/lost-disk/id-record.ts';
 import type { PeerFiles, PeerState } from '../../layers/lost-disk/shared-directory.ts';
 import { readOutline } from '../../layers/lost-disk/storage-id-claims.ts';
 import { type Cluster, isLoopback } from '../cluster.ts';
+import { identifyDirectory } from './directories.ts';
 import { hasFiles } from './extension-files.ts';
 import { readJsonState } from './json-state-file.ts';
 import { readIdRecord } from './storage-id-file.ts';
@@ -23,7 +25,9 @@ export async function openPeerFiles(directory: string, members: Members): Promis
   const hasJournal = readdirSync(directory).some((name) => name.endsWith('.journal'));
   const journals = hasJournal ? await import('./journal-outline.ts') : null;
   const readState = (uid: Uid): PeerState | null => {
-    const stored = journals?.readJournalOutline(directory, uid) ?? readJsonState(directory, uid);
+    const stored =
+      journals?.readJournalOutline(join(directory, `${uid}.journal`)) ??
+      readJsonState(directory, uid);
     const outline = readOutline(stored);
     const { members: theirs = founders } = Object(stored);
     const isOfOtherCluster = `${[...theirs].sort()}` !== `${founders.toSorted()}`;
@@ -33,7 +37,7 @@ export async function openPeerFiles(directory: string, members: Members): Promis
   // A long journal is read only once. If its server runs later, that server answers itself.
   const states = new Map<Uid, PeerState | null>();
   return {
-    isLocal: [...cluster.values()].every(isLoopback),
+    directory: [...cluster.values()].every(isLoopback) ? identifyDirectory(directory) : null,
     has: (uid) => hasFiles(directory, uid),
     recordOf: (uid): IdRecord | null => unlessUnusable(() => readIdRecord(directory, uid)),
     stateOf(uid) {

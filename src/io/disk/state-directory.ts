@@ -11,14 +11,9 @@ import { constants } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import type { Storage } from '../../environment.ts';
 import { describeError, errorCodeOf, Failure } from '../cli/failure.ts';
+import { ConflictError, type ReadState } from './conflict.ts';
 import { openDirectory, syncDirectory } from './directories.ts';
-import {
-  ConflictError,
-  createInodeCheck,
-  FilesTakenError,
-  type InodeCheck,
-  type OwnFile,
-} from './own-files.ts';
+import { createInodeCheck, FilesTakenError, type InodeCheck, type OwnFile } from './own-files.ts';
 import { removeFile } from './remove-file.ts';
 import { retryWhileLocked } from './retry-while-locked.ts';
 
@@ -61,6 +56,8 @@ export interface StateFile extends Storage {
   readonly takesOver: string | null;
   /** Whether a checksum has verified the loaded state. False if the file has no checksum. */
   readonly isIntact: boolean;
+  /** Reads another file in this one's format. */
+  readonly readState: ReadState;
   /** Reads the state, and changes nothing. May throw. */
   peek?(): unknown;
   /**
@@ -205,8 +202,8 @@ export class StateDirectory {
 
   /**
    * Leaves a changed file alone, because a second server may have written it. Keeps this server's
-   * own contents beside it, and throws a `ConflictError`. If the directory is no longer ours,
-   * writes nothing, and throws a `FilesTakenError`.
+   * own contents beside it, and throws a `ConflictError`. If the directory is no longer ours, or
+   * if this process has saved nothing, writes nothing, and throws a `FilesTakenError`.
    */
   keepOwnAndStop(file: OwnFile): never {
     this.#checkOwned();
@@ -216,7 +213,7 @@ export class StateDirectory {
     for (let number = 2; this.has(kept); number += 1) kept = `${path}.conflict-${number}`;
     this.#writeAndClose(this.createTemporary(kept), encodeSaved());
     this.#rename(kept);
-    throw new ConflictError(path);
+    throw new ConflictError(path, file.readState);
   }
 
   /** Calls `checkMayReplace` between two saves, unless one has failed. Throws like `save`. */

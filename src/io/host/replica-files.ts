@@ -5,8 +5,8 @@ import type { Uid } from '../../composable-paxos.ts';
 import type { Storage } from '../../environment.ts';
 import type { IdRecord } from '../../layers/lost-disk/id-record.ts';
 import { MissingStateError, type ServerState, stateAfterDiskLoss } from '../../state.ts';
+import { ConflictError } from '../disk/conflict.ts';
 import { statePathsOf } from '../disk/extension-files.ts';
-import { ConflictError } from '../disk/own-files.ts';
 import type { StateFile } from '../disk/state-directory.ts';
 import type { StorageIdFile } from '../disk/storage-id-file.ts';
 import type { Host, ReplicaOptions } from './host.ts';
@@ -29,7 +29,7 @@ export class ReplicaFiles implements Pick<Storage, 'save'> {
    * and the server `rejoins`, saves and returns the state for that. Throws the host's errors.
    */
   load({ uid, cluster, rejoins }: ReplicaOptions, host: Host): unknown {
-    checkNoConflict(this.directory, uid);
+    this.#checkNoConflict(uid);
     try {
       this.record = this.#ids.load();
     } catch (error) {
@@ -59,10 +59,10 @@ export class ReplicaFiles implements Pick<Storage, 'save'> {
     this.#ids.save(record);
     this.record = record;
   }
-}
 
-/** Throws a `ConflictError` until a person has chosen between a state and its `.conflict` file. */
-function checkNoConflict(directory: string, uid: Uid): void {
-  const path = statePathsOf(directory, uid).find((state) => existsSync(`${state}.conflict`));
-  if (path !== undefined) throw new ConflictError(path);
+  /** Throws a `ConflictError` until a person has chosen between a state and its `.conflict` file. */
+  #checkNoConflict(uid: Uid): void {
+    const path = statePathsOf(this.directory, uid).find((file) => existsSync(`${file}.conflict`));
+    if (path !== undefined) throw new ConflictError(path, this.state.readState);
+  }
 }

@@ -163,6 +163,7 @@ export class Supervisor implements RunningServer {
       clock: { now: () => performance.now(), after: (...args) => this.turns.after(...args) },
       peerFiles,
       isJoining: members.isLetIn === true,
+      mayFoundWithQuorum: options.mayFoundWithQuorum === true,
       random: Math.random,
       saveRecord: (record) => files.saveRecord(record),
       isTransient: (error) => ['EMFILE', 'ENFILE'].includes(errorCodeOf(Object(error).cause) ?? ''),

@@ -18,6 +18,8 @@ export interface WaitOptions {
   readonly isMoved: boolean;
   /** Whether the members can change. Every founder then has `isNewCluster`. */
   readonly hasMembers?: boolean;
+  /** Whether a quorum in one directory founds a cluster with no flag, as it does in part I. */
+  readonly mayFoundWithQuorum?: boolean;
 }
 
 /** What a server waits for. */

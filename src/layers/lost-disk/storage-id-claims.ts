@@ -1,7 +1,7 @@
 /** Validates the field `storageIds` of datagrams and states, and the messages of `vouching.ts`. */
 
 import type { DatagramFields } from '../../datagrams.ts';
-import { isCount, isDigest, isSaveCounts } from '../../fields.ts';
+import { isCount, isDigest, isSaveCounts, isShortText } from '../../fields.ts';
 import { describeMismatch, withExpectedText } from '../../validation/mismatch.ts';
 import {
   ANY_UID,
@@ -74,6 +74,7 @@ const STORAGE_MESSAGE_SCHEMA = {
   storageIds: isClaim,
   isMove: orMissing(isBoolean),
   voters: orMissing(isObjectWithAtLeast({ uids: isListOf(isUid), instanceNumber: isCount })),
+  directory: orMissing(isShortText),
 };
 
 export function isStorageMessage({ type }: DatagramFields): boolean {

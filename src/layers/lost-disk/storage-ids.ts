@@ -35,6 +35,7 @@ import {
   type StorageId,
   type StorageIds,
 } from './id-record.ts';
+import type { SaveCounts } from './save-counts.ts';
 import type { StampedState } from './stamped-state.ts';
 
 /** What a datagram says about storage ids. */
@@ -59,6 +60,18 @@ export interface Voter {
   readonly isAllowedToVote: boolean;
   readonly votesFrom: number | null;
   readonly instanceNumber: number;
+}
+
+/** The voters in an open instance. */
+export type Voters = Pick<Voter, 'uids' | 'instanceNumber'>;
+
+/** The part of a waiting server's claim on which the answer depends. */
+export type Asker = Pick<Claim, 'uid' | 'id' | 'isNew'>;
+
+/** All that a server remembers of storage ids, in its process or in its files. */
+export interface Memory extends Pick<Claim, 'uid' | 'id'>, Pick<Voter, 'votesFrom'> {
+  readonly record: IdRecord;
+  readonly counts: SaveCounts;
 }
 
 /** The reason to drop a message. */
@@ -109,35 +122,33 @@ export class StorageIdCheck {
 
   /** The id under which this server votes, or will vote; null until a rejoin has decided it. */
   get id(): StorageId | null {
-    const { votesFrom } = this.#voter;
-    if (votesFrom === null) return null;
-    return votesFrom === 1 ? this.#state.record.id : `r${votesFrom}`;
+    return idOf(this.#state.record, this.#voter.votesFrom);
   }
 
   /** Returns the claim for an outgoing message. */
   claim(id = this.#voter.isAllowedToVote ? this.id : null): Claim {
     const { uids } = this.#voter;
     const recorded = Object.entries(this.#state.record.peers).filter(([uid]) => uids.includes(uid));
-    return this.#claimOf(id, recorded);
+    return claimOf(this.#remember(id), recorded);
   }
 
-  /** Returns a claim that tells `peer` what this server has recorded of it. */
-  claimAbout(peer: Uid, recorded = this.#state.record.peers[peer]): Claim {
+  /** Returns a claim that tells a peer what this server has recorded of it. */
+  answerTo(asker: Asker): Claim {
     const hasVote = this.#voter.isAllowedToVote && !this.#state.record.isNew;
-    return this.#claimOf(hasVote ? this.id : null, recorded ? [[peer, recorded]] : []);
+    return answerTo(this.#remember(hasVote ? this.id : null), asker);
   }
 
   /**
    * Answers the claim of a waiting peer. If the peer is new, and no earlier one of its name is
    * known, first records its id, so that the next empty server of that name is refused.
    */
-  vouchFor({ uid, id, isNew }: Claim): Claim {
-    if (!isNew || id === null) return this.claimAbout(uid);
-    const { record } = this.#state;
-    if (!(uid in record.peers || uid in record.newPeers)) {
-      this.#state.update({ newPeers: { ...record.newPeers, [uid]: id } });
+  vouchFor(asker: Asker): Claim {
+    const { uid, id, isNew } = asker;
+    const { peers, newPeers } = this.#state.record;
+    if (isNew && id !== null && !(uid in peers || uid in newPeers)) {
+      this.#state.update({ newPeers: { ...newPeers, [uid]: id } });
     }
-    return this.claimAbout(uid, earlierIdOf(record, uid, id));
+    return this.answerTo(asker);
   }
 
   /** Records the move in a peer's own claim. */
@@ -147,7 +158,7 @@ export class StorageIdCheck {
 
   /**
    * Applies all four rules to a message. Returns null if the replica may handle it. Otherwise
-   * returns the conflict. If that is about the sender's id, the caller must send `claimAbout(from)`
+   * returns the conflict. If that is about the sender's id, the caller must send `answerTo(claim)`
    * to the sender. Throws a `WrongStorageError` if this server must stop (rule 2).
    */
   admit(from: Uid, claim: Claim): Conflict | null {
@@ -188,22 +199,12 @@ export class StorageIdCheck {
     return { uid: from, why };
   }
 
-  #claimOf(id: StorageId | null, recorded: readonly (readonly [Uid, StorageId])[]): Claim {
-    this.#state.saveRecord(); // a peer may record the id, so it must survive a crash here
+  /** Returns the memory for a claim. A peer may record the claim, so it must survive a crash. */
+  #remember(id: StorageId | null): Memory {
+    this.#state.saveRecord();
     const { uid, votesFrom } = this.#voter;
     const { record, counts } = this.#state;
-    const isNew = record.isNew || votesFrom === null;
-    const saves = { [uid]: counts.own };
-    for (const [peer, peerId] of recorded) saves[peer] = counts.of(peer, peerId);
-    const moves = Object.entries(record.moves).filter(([server]) => server in saves);
-    return {
-      uid,
-      id,
-      peers: Object.fromEntries(recorded),
-      saves,
-      ...(moves.length > 0 && { moves: Object.fromEntries(moves) }),
-      ...(isNew && { isNew }),
-    };
+    return { uid, id, votesFrom, record, counts };
   }
 
   /** Applies rule 2. Returns null if the claim agrees with this server's state. */
@@ -251,6 +252,35 @@ export class StorageIdCheck {
     const moves = moveCount > 0 ? { ...otherMoves, [uid]: moveCount } : otherMoves;
     this.#state.update({ peers: { ...record.peers, [uid]: id }, moves, newPeers });
   }
+}
+
+/** Returns the id under which a server votes, or will vote; null until a rejoin has decided it. */
+export function idOf(record: IdRecord, votesFrom: number | null): StorageId | null {
+  if (votesFrom === null) return null;
+  return votesFrom === 1 ? record.id : `r${votesFrom}`;
+}
+
+/** Returns the claim that tells a peer what a server with this memory has recorded of it. */
+export function answerTo(memory: Memory, { uid, id, isNew }: Asker): Claim {
+  const { record } = memory;
+  const recorded = isNew && id !== null ? earlierIdOf(record, uid, id) : record.peers[uid];
+  return claimOf(memory, recorded ? [[uid, recorded]] : []);
+}
+
+function claimOf(memory: Memory, recorded: readonly (readonly [Uid, StorageId])[]): Claim {
+  const { uid, id, votesFrom, record, counts } = memory;
+  const isNew = record.isNew || votesFrom === null;
+  const saves = { [uid]: counts.own };
+  for (const [peer, peerId] of recorded) saves[peer] = counts.of(peer, peerId);
+  const moves = Object.entries(record.moves).filter(([server]) => server in saves);
+  return {
+    uid,
+    id,
+    peers: Object.fromEntries(recorded),
+    saves,
+    ...(moves.length > 0 && { moves: Object.fromEntries(moves) }),
+    ...(isNew && { isNew }),
+  };
 }
 
 /** Applies rule 1: returns why this record shows a claim's sender to be outdated, or null. */

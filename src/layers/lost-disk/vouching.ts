@@ -22,15 +22,11 @@
  */
 
 import { quorumOf, type Uid } from '../../composable-paxos.ts';
-import type { Storage, Timer } from '../../environment.ts';
+import type { Storage } from '../../environment.ts';
 import { MissingStateError, type ServerState } from '../../state.ts';
 import { findRecord, type IdRecord, randomId, type StateOutline } from './id-record.ts';
-import {
-  answerByFiles,
-  countMissingUsers,
-  isElsewhere,
-  type PeerFiles,
-} from './shared-directory.ts';
+import { Poll } from './poll.ts';
+import { answerByFiles, type FileAnswer, type PeerFiles } from './shared-directory.ts';
 import { type RecordHost, StampedState } from './stamped-state.ts';
 import {
   type Claim,
@@ -38,12 +34,9 @@ import {
   earlierIdOf,
   StorageIdCheck,
   type Voter,
+  type Voters,
   WrongStorageError,
 } from './storage-ids.ts';
-
-/** The time until a query is repeated. It doubles each time. */
-const FIRST_QUERY_INTERVAL_MS = 100;
-const MAX_QUERY_INTERVAL_MS = 2_000;
 
 /**
  * A query asks "what do you remember of me?", and its report repeats the `question`, a nonce. A
@@ -57,13 +50,26 @@ export interface StorageMessage {
   readonly isMove?: boolean | undefined;
   /** In a report: the voters that its sender knows. A copy may have missed a change of members. */
   readonly voters?: Voters | undefined;
+  /** In a report: the identity of the directory in which its sender runs. */
+  readonly directory?: string | undefined;
 }
-
-/** The voters in an open instance. */
-type Voters = Pick<Voter, 'uids' | 'instanceNumber'>;
 
 /** Why a server cannot trust its state. */
 export type Doubt = 'new' | 'copy';
+
+/** A server that waits asks its peers to vouch for it. A copy then asks them to record its move. */
+interface Waiting {
+  readonly name: 'asking' | 'moving';
+  readonly doubt: Doubt;
+  readonly poll: Poll;
+}
+
+type Phase =
+  | Waiting
+  | { readonly name: 'voting'; readonly doubt: null; readonly poll: null }
+  | { readonly name: 'stopped while waiting'; readonly doubt: Doubt; readonly poll: null };
+
+const VOTING: Phase = { name: 'voting', doubt: null, poll: null };
 
 /** What a server has found in its two files. */
 export interface FoundFiles {
@@ -75,6 +81,12 @@ export interface VouchingHost extends RecordHost {
   readonly peerFiles: PeerFiles;
   /** Whether the cluster has just let this server in. Its log shows that the name is new. */
   readonly isJoining: boolean;
+  /**
+   * Whether a peer that has never voted in a shared directory counts as new. That is false if a
+   * quorum has started in the wrong directory, so only part I takes the risk: its tutorial needs
+   * any two servers to work from their first start.
+   */
+  readonly mayFoundWithQuorum: boolean;
   /** A number from 0 up to 1. */
   random(): number;
   /** Sends a datagram, which may be lost. */
@@ -99,23 +111,11 @@ export class Vouching {
   readonly #host: VouchingHost;
   readonly #state: StampedState;
   readonly #check: StorageIdCheck;
-  #doubt: Doubt | null = null;
-  #isMoving = false;
-  #isFounding = false;
-  #isStopped = false;
-  #question = '';
+  #phase = VOTING;
   /** The latest voters that a peer has reported, if they are later than this server's own. */
   #laterVoters: Voters | null = null;
-  readonly #vouched = new Set<Uid>();
-  /** This server, and the peers that have asked it to vouch. */
-  readonly #waiting = new Set<Uid>();
   /** The peers that keep no ids, and so have nothing to remember. */
   readonly #peersWithoutIds = new Set<Uid>();
-  /** The peers that were asked out of turn since the last query to all. */
-  readonly #askedAgain = new Set<Uid>();
-  /** Whether files may answer for silent peers. A running peer should record a move itself. */
-  #mayAskFiles = false;
-  #queryTimer: Timer | null = null;
 
   /**
    * Decides whether to trust the files, and writes nothing. Throws a `MissingStateError` or a
@@ -133,34 +133,38 @@ export class Vouching {
       this.#state.counts.own = Math.max(this.#state.counts.own, record.saves);
     } else {
       this.#checkDirectory();
-      if (!record.isOriginal) this.#doubt = record.isNew ? 'new' : 'copy';
+      if (!record.isOriginal)
+        this.#phase = this.#createWait('asking', record.isNew ? 'new' : 'copy');
     }
-    if (this.#doubt === null) this.#trustFiles();
-    this.#isFounding = this.#doubt === 'new';
-    this.#waiting.add(voter.uid);
+    if (this.doubt === null) this.#trustFiles();
   }
 
-  /** Why the server waits; null if it does not. */
+  /** Why the server may not vote; null if it may. */
   get doubt(): Doubt | null {
-    return this.#doubt;
+    return this.#phase.doubt;
   }
 
   /** The peers whose word is missing. */
   get waitsFor(): readonly Uid[] {
-    if (this.#doubt === null || this.#isStopped) return [];
-    return this.#voters.uids.filter((uid) => !this.#hasVouched(uid));
+    const { poll } = this.#phase;
+    const hasVouched = (uid: Uid) => this.#peersWithoutIds.has(uid) || poll?.vouched.has(uid);
+    return poll === null ? [] : this.#peers.filter((uid) => !hasVouched(uid));
   }
 
   /**
    * How many more servers must start in this server's directory to end the wait. Null if that is
-   * not enough, or if the servers seem to have directories of their own.
+   * not enough, or if a peer runs in another directory.
    */
   get missingStarts(): number | null {
-    const [{ peerFiles }, { uids }] = [this.#host, this.#voters];
-    const hasOwnDirectory = (uid: Uid) =>
-      this.#vouched.has(uid) ? !peerFiles.has(uid) : isElsewhere(peerFiles, uids, uid);
-    if (uids.some(hasOwnDirectory)) return null;
-    return countMissingUsers(peerFiles, uids, this.#waiting) || null;
+    const { poll } = this.#phase;
+    if (poll === null || this.#host.peerFiles.directory === null) return null;
+    const isHere = (peer: Uid) =>
+      poll.isNeighbour(peer) || (this.waitsFor.includes(peer) && this.#canAnswerByFiles(peer));
+    return this.#peers.every(isHere) ? this.#countMissingNeighbours(poll) || null : null;
+  }
+
+  get #peers(): readonly Uid[] {
+    return this.#voters.uids.filter((uid) => uid !== this.#voter.uid);
   }
 
   get #voters(): Voters {
@@ -171,13 +175,14 @@ export class Vouching {
   start(): void {
     this.#learnMovesFromFiles();
     this.#state.saveRecord();
-    if (this.#doubt !== null) this.#beginWait();
+    this.#startPoll();
   }
 
   /** Ends the wait, and renews the stamp. Call it after the replica's last save. */
   stop(): void {
-    this.#isStopped = true;
-    this.#queryTimer?.cancel();
+    const { doubt, poll } = this.#phase;
+    poll?.stop();
+    if (doubt !== null) this.#phase = { name: 'stopped while waiting', doubt, poll: null };
     this.#state.renewStamp();
   }
 
@@ -204,19 +209,22 @@ export class Vouching {
   receive(from: Uid, message: StorageMessage): Conflict | null {
     const { type, question, storageIds: claim } = message;
     if (type === 'storage_report') {
-      if (question !== (this.#doubt === null ? undefined : this.#question)) return null;
-      const conflict = this.#hearReport(from, claim, message.voters);
+      if (question !== this.#phase.poll?.question) return null;
+      const conflict = this.#hearReport(from, message);
       this.#finishIfVouched();
       return conflict;
     }
     if (claim.uid !== from) return this.#check.verify(from, claim); // a wrong address
-    this.#waiting.add(from);
     if (message.isMove) this.#check.recordMove(claim);
     const { uids, instanceNumber } = this.#voter;
-    const answer = { storageIds: this.#check.vouchFor(claim), voters: { uids, instanceNumber } };
-    this.#host.send(from, { type: 'storage_report', question, ...answer });
+    this.#host.send(from, {
+      type: 'storage_report',
+      question,
+      storageIds: this.#check.vouchFor(claim),
+      voters: { uids, instanceNumber },
+      directory: this.#host.peerFiles.directory ?? undefined,
+    });
     this.askAgain(from);
-    this.#finishIfVouched();
     return null;
   }
 
@@ -227,15 +235,16 @@ export class Vouching {
   admit(from: Uid, claim: Claim): Conflict | null {
     const conflict = this.#unlessRefused(claim, () => this.#check.admit(from, claim));
     if (conflict?.uid === from) {
-      this.#host.send(from, { type: 'storage_report', storageIds: this.#check.claimAbout(from) });
+      this.#host.send(from, { type: 'storage_report', storageIds: this.#check.answerTo(claim) });
     }
     return conflict;
   }
 
   /** Asks a peer at once, because it has just shown that it is running. */
   askAgain(peer: Uid): void {
-    if (this.#doubt === null || this.#hasVouched(peer) || this.#askedAgain.has(peer)) return;
-    this.#askedAgain.add(peer);
+    const { poll } = this.#phase;
+    if (poll === null || poll.vouched.has(peer) || poll.askedAgain.has(peer)) return;
+    poll.askedAgain.add(peer);
     this.#host.send(peer, this.#query);
   }
 
@@ -268,91 +277,102 @@ export class Vouching {
       const record = peerFiles.recordOf(peer);
       const hasMoved = (record?.moves[peer] ?? 0) > (this.#state.record.moves[peer] ?? 0);
       if (!record?.isOriginal || !hasMoved) continue;
-      const answer = answerByFiles(peerFiles, uids, peer, { uid, id: null, peers: {}, saves: {} });
-      if (typeof answer !== 'string') this.#check.recordMove(answer.claim);
+      const answer = answerByFiles(peerFiles, uids, peer, { uid, id: null });
+      if (typeof answer !== 'string') this.#check.recordMove(answer.storageIds);
     }
+  }
+
+  #answerByFiles(peer: Uid): FileAnswer {
+    const { peerFiles, mayFoundWithQuorum } = this.#host;
+    const answer = answerByFiles(peerFiles, this.#voters.uids, peer, this.#query.storageIds);
+    return answer === 'never voted here' && !mayFoundWithQuorum ? 'no answer' : answer;
+  }
+
+  #canAnswerByFiles(peer: Uid): boolean {
+    return this.#answerByFiles(peer) !== 'no answer';
+  }
+
+  /** Returns how many more voters must run in this server's directory until a quorum does. */
+  #countMissingNeighbours(poll: Poll): number {
+    const { uids } = this.#voters;
+    const here = uids.filter((uid) => uid === this.#voter.uid || poll.isNeighbour(uid));
+    return Math.max(0, quorumOf(uids.length) - here.length);
   }
 
   // The wait.
 
-  #beginWait(): void {
-    this.#question = randomId(() => this.#host.random());
-    this.#vouched.clear();
-    this.#mayAskFiles = this.#doubt === 'new';
-    this.#queryTimer?.cancel();
-    this.#askAll(FIRST_QUERY_INTERVAL_MS);
+  #createWait(name: Waiting['name'], doubt: Doubt): Waiting {
+    return { name, doubt, poll: new Poll(randomId(() => this.#host.random())) };
   }
 
-  #askAll(intervalMs: number): void {
-    this.#queryTimer = this.#host.clock.after(intervalMs, () => {
-      this.#mayAskFiles = true;
-      this.#askAll(Math.min(2 * intervalMs, MAX_QUERY_INTERVAL_MS));
+  #startPoll(): void {
+    this.#phase.poll?.start(this.#host.clock, () => {
+      // A peer that has vouched is asked too: it may report that a missing voter has been removed.
+      for (const peer of new Set([...this.#voters.uids, ...this.#host.reachable()])) {
+        if (peer !== this.#voter.uid && !this.#peersWithoutIds.has(peer))
+          this.#host.send(peer, this.#query);
+      }
+      this.#finishIfVouched();
     });
-    this.#askedAgain.clear();
-    // A peer that has vouched is asked too: it may report that a missing voter has been removed.
-    for (const peer of new Set([...this.#voters.uids, ...this.#host.reachable()])) {
-      if (peer !== this.#voter.uid && !this.#peersWithoutIds.has(peer))
-        this.#host.send(peer, this.#query);
-    }
-    this.#finishIfVouched();
   }
 
   get #query(): StorageMessage {
+    const { name, poll } = this.#phase;
     const storageIds = this.#check.claim(this.#check.id);
-    const isMove = this.#isMoving || undefined;
-    return { type: 'storage_query', question: this.#question, storageIds, isMove };
+    const isMove = name === 'moving' || undefined;
+    return { type: 'storage_query', question: poll?.question, storageIds, isMove };
   }
 
-  #hasVouched(uid: Uid): boolean {
-    return uid === this.#voter.uid || this.#vouched.has(uid) || this.#peersWithoutIds.has(uid);
-  }
-
-  #hearReport(from: Uid, claim: Claim, voters: Voters | undefined): Conflict | null {
+  #hearReport(from: Uid, report: Omit<StorageMessage, 'type'>): Conflict | null {
+    const { storageIds: claim, voters, directory } = report;
+    const { poll } = this.#phase;
     return this.#unlessRefused(claim, () => {
       const conflict = this.#check.verify(from, claim);
-      if (conflict !== null) return conflict;
+      if (conflict !== null || poll === null) return conflict;
       if (voters && voters.instanceNumber > this.#voters.instanceNumber) this.#laterVoters = voters;
-      if (claim.saves[from] || (voters?.instanceNumber ?? 1) > 1) this.#isFounding = false;
+      if (claim.saves[from] || (voters?.instanceNumber ?? 1) > 1) poll.hasFoundData = true;
       // A peer that has lost its state may have been the only witness against this copy.
-      const hasForgotten = claim.isNew === true && from in this.#state.record.peers;
-      if (!hasForgotten) this.#vouched.add(from);
+      if (claim.isNew && from in this.#state.record.peers) return null;
+      poll.vouched.add(from);
+      if (directory === this.#host.peerFiles.directory) poll.noteNeighbour(from);
       return null;
     });
   }
 
-  #hearAbsentPeers(): void {
-    if (countMissingUsers(this.#host.peerFiles, this.#voters.uids, this.#waiting) !== 0) return;
+  /** Lets the files answer. A peer that runs, here or elsewhere, has had time to answer itself. */
+  #hearAbsentPeers(poll: Poll): void {
+    if (!poll.isRepeated || this.#countMissingNeighbours(poll) > 0) return;
     for (const peer of this.waitsFor) {
-      const { storageIds } = this.#query;
-      const answer = answerByFiles(this.#host.peerFiles, this.#voters.uids, peer, storageIds);
-      if (answer === 'never ran') this.#vouched.add(peer);
-      else if (answer !== 'no answer') this.#hearReport(peer, answer.claim, answer.voters);
-      if (this.#isStopped) return;
+      const answer = this.#answerByFiles(peer);
+      if (answer === 'never voted here') poll.vouched.add(peer);
+      else if (answer !== 'no answer') this.#hearReport(peer, answer);
+      if (this.#phase.poll !== poll) return; // the files have refused this server
     }
   }
 
   #finishIfVouched(): void {
-    if (this.#doubt !== null && this.#mayAskFiles) this.#hearAbsentPeers();
-    if (this.#doubt === null || this.#isStopped) return;
+    if (this.#phase.poll !== null) this.#hearAbsentPeers(this.#phase.poll);
+    const { name, doubt, poll } = this.#phase;
+    if (poll === null) return;
     const { uids } = this.#voters;
-    const needed = this.#host.isQuorumEnough(this.#doubt) ? quorumOf(uids.length) : uids.length;
+    const needed = this.#host.isQuorumEnough(doubt) ? quorumOf(uids.length) : uids.length;
     if (uids.length - this.waitsFor.length < needed) return;
-    if (this.#doubt === 'copy' && !this.#isMoving) return this.#beginMove();
+    poll.stop();
+    if (name === 'asking' && doubt === 'copy') return this.#beginMove();
 
     this.#host.beforeVouched?.();
-    this.#doubt = null;
-    this.#queryTimer?.cancel();
+    this.#phase = VOTING;
     this.#trustFiles();
     this.#state.saveRecord();
-    this.#host.onVouched(this.#isFounding);
+    this.#host.onVouched(doubt === 'new' && !poll.hasFoundData);
   }
 
   #beginMove(): void {
     const { uid } = this.#voter;
     const { moves } = this.#state.record;
-    this.#isMoving = true;
     this.#state.update({ moves: { ...moves, [uid]: (moves[uid] ?? 0) + 1 } });
-    this.#beginWait();
+    this.#phase = this.#createWait('moving', 'copy');
+    this.#startPoll();
   }
 
   #trustFiles(): void {
@@ -365,7 +385,7 @@ export class Vouching {
       return check();
     } catch (error) {
       if (!(error instanceof WrongStorageError)) throw error;
-      if (this.#doubt !== null) {
+      if (this.doubt !== null) {
         this.stop();
         error.mayHaveVoted = false;
         this.#host.onRefused(error);

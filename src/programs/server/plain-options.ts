@@ -57,6 +57,7 @@ export function parsePlainOptions({ uid, flags }: CommandLine, cluster: Cluster)
     rejoins: isSet('rejoin'),
     isNewCluster: isSet('newCluster'),
     isMoved: isSet('moved'),
+    mayFoundWithQuorum: !['store', 'leaderless', 'members'].some(isSet),
     hasExternalLock: isSet('externalLock'),
     cluster,
     listen: listen === undefined ? null : parseListenAddress(listen),

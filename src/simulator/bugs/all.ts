@@ -10,7 +10,7 @@ import { LOCK_BUGS } from './locks.ts';
 import { MEMBERSHIP_BUGS } from './members.ts';
 import { SINGLE_LEARNER_BUGS } from './one-learner.ts';
 import { READ_ROUND_BUGS } from './read-rounds.ts';
-import { STORAGE_ID_BUGS } from './storage-ids.ts';
+import { FOUNDING_BUGS, STORAGE_ID_BUGS } from './storage-ids.ts';
 import { STORE_BUGS } from './stores.ts';
 
 export const ALL_BUGS: readonly Bug[] = [
@@ -18,6 +18,7 @@ export const ALL_BUGS: readonly Bug[] = [
   ...HEARTBEAT_BUGS,
   ...STORAGE_ID_BUGS,
   ...STORE_BUGS,
+  ...FOUNDING_BUGS,
   ...SINGLE_LEARNER_BUGS,
   ...READ_ROUND_BUGS,
   ...LOCK_BUGS,

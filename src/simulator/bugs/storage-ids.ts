@@ -2,6 +2,7 @@
 
 import { INVARIANT } from '../../trace/checker/invariants/numbers.ts';
 import { FAULT } from '../schedules/fault-names.ts';
+import { SmallStoreReplica } from '../world/replicas.ts';
 import { BASIC_CLUSTER, defineBugs } from './bug.ts';
 
 const WITH_WIPED_DISKS = {
@@ -27,9 +28,14 @@ export const STORAGE_ID_BUGS = defineBugs(BASIC_CLUSTER, {
     skippedSaveSteps: ['vouching'],
   },
   'no-stamp': {
-    description: 'a server takes a backup of its files for the original',
+    description: 'a server takes a copy of its files, or hard links to them, for the original',
     ...WITH_WIPED_DISKS,
     skippedSaveSteps: ['stamp'],
+  },
+  'no-birth-time': {
+    description: 'a server takes an old copy of its state for its own, beside its file of ids',
+    ...WITH_WIPED_DISKS,
+    skippedSaveSteps: ['birth time'],
   },
   'no-own-count': {
     description: 'a server does not notice that its state has gone back without its file of ids',
@@ -46,5 +52,19 @@ export const STORAGE_ID_BUGS = defineBugs(BASIC_CLUSTER, {
     ...WITH_WIPED_DISKS,
     skippedSaveSteps: ['peer files'],
     firstSeed: 242, // in the seeds before, an old copy only locks out the latest files
+  },
+  'any-directory': {
+    description: 'files answer for a peer that is down, although no quorum runs in their directory',
+    ...WITH_WIPED_DISKS,
+    skippedSaveSteps: ['same directory'],
+  },
+});
+
+export const FOUNDING_BUGS = defineBugs(['store'], {
+  'founding-by-quorum': {
+    description: 'a quorum that starts in the wrong directory founds a second store',
+    ...WITH_WIPED_DISKS,
+    replicaClass: SmallStoreReplica,
+    skippedSaveSteps: ['all founders'],
   },
 });

@@ -18,6 +18,8 @@ export interface Schedule extends Phases {
   readonly isUnfounded?: boolean;
   /** Whether all servers keep their files in one directory. */
   readonly sharesDirectory?: boolean;
+  /** Whether a quorum in one directory founds a cluster without the others, as in part I. */
+  readonly mayFoundWithQuorum?: boolean;
   readonly clockRates: Readonly<Record<Uid, number>>;
   readonly faults: readonly Fault[];
   /** The misconfigured servers, which run with the opposite lease setting until `healMs`. */

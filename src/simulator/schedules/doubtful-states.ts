@@ -1,12 +1,14 @@
 /** Adds the faults that make servers wait for their peers: see `layers/lost-disk/vouching.ts`. */
 
 import type { Uid } from '../../composable-paxos.ts';
+import type { Kind } from '../../store/modes.ts';
 import { Random } from '../world/random.ts';
 import { type Action, immediateCrash, type Schedule } from './actions.ts';
 import { FAULT } from './fault-names.ts';
 
 const UNFOUNDED_SHARE = 0.4;
 const SHARED_DIRECTORY_SHARE = 0.3;
+const WRONG_DIRECTORY_SHARE = 0.3;
 /** Ranges for `Random.powerOfTen`, in milliseconds. */
 const MS_EXPONENTS = {
   /** From the start of a wait to a crash: 0.1 ms to 300 ms. */
@@ -18,20 +20,23 @@ const MS_EXPONENTS = {
 } as const;
 
 /** Adds a founding, older files and moves to a schedule that has wiped disks. */
-export function withDoubtfulStates(schedule: Schedule): Schedule {
+export function withDoubtfulStates(schedule: Schedule, kind: Kind): Schedule {
   const { seed, uids, faults, healMs } = schedule;
   if (!faults.includes(FAULT.temporarilyEmptyDisks) || uids.length === 1) return schedule;
   const random = new Random(seed, 'doubtful states');
   const sharesDirectory = random.chance(SHARED_DIRECTORY_SHARE);
   // A server waits for all its peers, so some faults need every server to answer in the end.
-  const allAnswer = sharesDirectory || !faults.includes(FAULT.faultyMinority);
-  const isUnfounded =
-    allAnswer && schedule.founders === undefined && random.chance(UNFOUNDED_SHARE);
+  const allRun = !faults.includes(FAULT.faultyMinority);
+  const allAnswer = allRun || sharesDirectory;
+  const mayFoundWithQuorum = !(kind.store || kind.leaderless || kind.members);
+  const canFound = allRun || (sharesDirectory && mayFoundWithQuorum);
+  const isUnfounded = canFound && schedule.founders === undefined && random.chance(UNFOUNDED_SHARE);
 
   const added: Action[] = isUnfounded ? crashesAfter(random, uids, 0) : [];
   for (let count = 1 + random.below(3); count > 0; count -= 1) {
     added.push(...generateOlderFiles(random, schedule, allAnswer));
   }
+  if (random.chance(WRONG_DIRECTORY_SHARE)) added.push(...generateWrongStarts(random, schedule));
   if (allAnswer) {
     const atMs = random.between(0, healMs);
     const downMs = pickDownMs(random);
@@ -42,7 +47,7 @@ export function withDoubtfulStates(schedule: Schedule): Schedule {
   }
   const actions = [...schedule.actions, ...added.filter(({ atMs }) => atMs < healMs)];
   actions.sort((a, b) => a.atMs - b.atMs);
-  return { ...schedule, isUnfounded, sharesDirectory, actions };
+  return { ...schedule, isUnfounded, sharesDirectory, mayFoundWithQuorum, actions };
 }
 
 /** Generates a backup or a move, and a later start from the files of that time. */
@@ -54,7 +59,9 @@ function generateOlderFiles(
   const uid = random.pick(uids);
   const leftover = random.pick([
     'old copy',
+    'old directory',
     'old state',
+    'copied state',
     allAnswer ? 'original' : 'old copy',
   ] as const);
   const atMs = random.between(0, healMs);
@@ -76,6 +83,20 @@ function generateOlderFiles(
     actions.push({ atMs: fromMs, ...immediateCrash(other), downMs: forMs });
   }
   return actions;
+}
+
+/** Starts all servers but one in the wrong directory, at once or in turn. The one is down. */
+function generateWrongStarts(random: Random, { uids, healMs }: Schedule): Action[] {
+  const witness = random.pick(uids);
+  const [atMs, downMs] = [random.between(0, healMs), pickDownMs(random)];
+  const stepMs = random.pick([0, downMs + 1]);
+  const starts = uids
+    .filter((uid) => uid !== witness)
+    .map((uid, index): Action => {
+      const leftover = 'wrong directory';
+      return { atMs: atMs + index * stepMs, do: 'wipe disk', uid, downMs, leftover };
+    });
+  return [{ atMs, ...immediateCrash(witness), downMs: downMs + stepMs }, ...starts];
 }
 
 /** Crashes some servers soon after `fromMs`, with or without a power cut. */

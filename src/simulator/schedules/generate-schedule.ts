@@ -38,7 +38,7 @@ export function generateScheduleFor(
   // `generateSchedule` lacks these steps, because the seeds of `simulateMachine` must not change.
   const schedule = basic.faults.includes(FAULT.storms)
     ? withSharperFaults(withStormsFor(kind, basic), leases)
-    : withDoubtfulStates(basic);
+    : withDoubtfulStates(basic, kind);
   const complete = members === true ? schedule : withFinalWrites(schedule, leases);
   const hasGroups = store === true && leaderless !== true;
   return { ...(hasGroups ? withGroups(complete) : complete), endsIdle: true };

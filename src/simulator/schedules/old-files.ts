@@ -3,15 +3,18 @@
  * the rules of `layers/lost-disk/` promise to notice it, so any harm is a bug in those rules.
  */
 
-import type { Uid } from '../../composable-paxos.ts';
-import { copyOf, NO_FILES, type ServerFiles } from '../world/server-files.ts';
+import { quorumOf, type Uid } from '../../composable-paxos.ts';
+import type { Machine } from '../world/machine.ts';
+import { copyOf, type Directory, NO_FILES, type ServerFiles } from '../world/server-files.ts';
 import { createWipedMachine, findWitnesses, type Leftover } from '../world/wiped-server.ts';
 import type { World } from '../world/world.ts';
 
 export class OldFiles {
   readonly #world: World;
-  /** The latest backup of each server. */
-  readonly #backups = new Map<Uid, ServerFiles>();
+  /** For each server, the files of all servers at the time of its latest backup. */
+  readonly #backups = new Map<Uid, ReadonlyMap<Uid, ServerFiles>>();
+  /** The servers that have started in the wrong directory. Their files stay there. */
+  readonly #strays = new Map<Uid, Machine>();
   /** The files that each server has left behind in its latest move. */
   readonly #originals = new Map<Uid, ServerFiles>();
   /** For each wiped server, the peers that can tell that it is; null if it needs none. */
@@ -22,8 +25,10 @@ export class OldFiles {
   }
 
   backUp(uid: Uid): void {
-    const { state, record } = this.#world.machine(uid).files;
-    this.#backups.set(uid, { state, record: copyOf(record) });
+    const copies = [...this.#world.machines].map(
+      ([owner, { files }]) => [owner, { ...files, record: copyOf(files.record) }] as const,
+    );
+    this.#backups.set(uid, new Map(copies));
   }
 
   /** Gives a server that is down a copy of its files: a false alarm, which must stop nobody. */
@@ -64,7 +69,8 @@ export class OldFiles {
       if (!this.#hasMoved(mover)) this.#originals.delete(mover);
     }
     crash();
-    const wiped = createWipedMachine(world, uid, files);
+    const wiped = createWipedMachine(world, uid, files, this.#directoryFor(uid, leftover));
+    if (leftover === 'wrong directory') this.#strays.set(uid, wiped);
     world.wipedMachines.set(uid, wiped);
     wiped.start();
   }
@@ -76,26 +82,50 @@ export class OldFiles {
     this.#witnesses.delete(uid);
   }
 
-  /** Returns null if there are no such files, or if they have a stamp that nothing contradicts. */
+  #directoryFor(uid: Uid, leftover: Leftover): Directory {
+    if (leftover === 'wrong directory') {
+      return { name: leftover, filesOf: (peer) => this.#strays.get(peer)?.files ?? NO_FILES };
+    }
+    if (leftover !== 'old directory') return this.#world.directoryOf(uid);
+    const backup = this.#backups.get(uid);
+    return { name: `backup of ${uid}`, filesOf: (peer) => backup?.get(peer) ?? NO_FILES };
+  }
+
+  /** Returns null if there are no such files, or if no rule promises to notice them. */
   #filesFor(uid: Uid, leftover: Leftover): ServerFiles | null {
     const { record } = this.#world.machine(uid);
-    const backup = this.#backups.get(uid) ?? null;
+    const backup = this.#backups.get(uid)?.get(uid) ?? null;
+    const state = backup?.state ?? null;
+    const hasSameId = state?.storageIds?.id === record?.id && state?.votesFrom !== null;
     switch (leftover) {
       case 'nothing':
         return NO_FILES;
+      case 'wrong directory':
+        return this.#wouldFound() ? null : NO_FILES;
       case 'ids':
         return record?.hasState ? { state: null, record } : null;
       case 'old copy':
+      case 'old directory':
         return backup;
       case 'old state': {
-        const state = backup?.state ?? null;
-        const hasSameId = state?.storageIds?.id === record?.id && state?.votesFrom !== null;
         const isSeen = hasSameId && (record?.saves ?? 0) > (state?.saves?.[uid] ?? 0);
         return isSeen ? { state, record } : null;
+      }
+      case 'copied state': {
+        // `StorageIdFile` removes the stamp when it sees the birth time of such a state.
+        const keepsStamp = this.#world.skippedSaveSteps.includes('birth time');
+        return hasSameId && record ? { state, record: keepsStamp ? record : copyOf(record) } : null;
       }
       case 'original':
         return this.#hasMoved(uid) ? (this.#originals.get(uid) ?? null) : null;
     }
+  }
+
+  /** Tests whether one more server in the wrong directory would found a cluster of part I there. */
+  #wouldFound(): boolean {
+    const { mayFoundWithQuorum, founders, wipedMachines } = this.#world;
+    const running = [...this.#strays].filter(([uid, stray]) => wipedMachines.get(uid) === stray);
+    return mayFoundWithQuorum && running.length + 1 >= quorumOf(founders.length);
   }
 
   /** Tests whether the wait after a server's latest move has ended. */

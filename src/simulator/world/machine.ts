@@ -48,8 +48,13 @@ import { DiskError, InjectedCrashError } from './injected-faults.ts';
 import { JournalDisk } from './journal-disk.ts';
 import type { Datagram } from './network.ts';
 import { Random } from './random.ts';
-import { recordAfterFounding, type ServerFiles, viewDirectory } from './server-files.ts';
-import { claimAsSeen, filesAsSeen, peerFilesAsSeen } from './skipped-trust-rules.ts';
+import {
+  type Directory,
+  recordAfterFounding,
+  type ServerFiles,
+  viewDirectory,
+} from './server-files.ts';
+import { claimAsSeen, filesAsSeen, messageAsSeen, peerFilesAsSeen } from './skipped-trust-rules.ts';
 import type { TimerEntry } from './timer-queue.ts';
 import { checkMessage } from './wire-check.ts';
 
@@ -105,6 +110,8 @@ export interface MachineHost {
   readonly hasJournals: boolean;
   /** Whether the founders begin with empty directories. Otherwise they have met already. */
   readonly isUnfounded?: boolean;
+  /** Whether a quorum in one directory founds a cluster without the others. */
+  readonly mayFoundWithQuorum?: boolean;
   /** Whether states and datagrams have no save counts, so that no state can seem to go back. */
   readonly omitsSaveCounts?: boolean;
   /** Whether a server stops if a layer makes an invalid link, or sends an invalid message. */
@@ -114,8 +121,7 @@ export interface MachineHost {
   /** True time in milliseconds. */
   readonly nowMs: number;
   readonly trace: (event: TraceEvent) => void;
-  /** Returns the files that a peer has in this machine's state directory. */
-  filesBeside(uid: Uid): ServerFiles;
+  directoryOf(uid: Uid): Directory;
   /** Schedules `action` after `delayMs` of true time. */
   later(delayMs: number, action: () => void): TimerEntry;
   /** Sends a datagram through the network. */
@@ -209,6 +215,10 @@ export class Machine {
   /** The files that would survive a power cut. */
   get files(): ServerFiles {
     return { state: this.disk.synced, record: this.record };
+  }
+
+  get directory(): Directory {
+    return this.#world.directoryOf(this.uid);
   }
 
   /** Whether the running server waits for its peers to vouch for it. */
@@ -403,8 +413,8 @@ export class Machine {
 
   receiveStorageMessage(from: Uid, message: StorageMessage): void {
     if (this.#world.skippedSaveSteps.includes('storage ids')) return;
-    const storageIds = claimAsSeen(message.storageIds, this.#world.skippedSaveSteps);
-    this.runTurn(() => this.#vouching?.receive(from, { ...message, storageIds }));
+    const seen = messageAsSeen(message, this.directory, this.#world.skippedSaveSteps);
+    this.runTurn(() => this.#vouching?.receive(from, seen));
   }
 
   #rejectionReason(from: Uid, datagram: Datagram): string | null {
@@ -428,7 +438,7 @@ export class Machine {
     const world = this.#world;
     const { skippedSaveSteps, omitsSaveCounts } = world;
     const random = new Random(world.seed, 'storage id', uid, this.#incarnation);
-    const directory = viewDirectory((peer) => world.filesBeside(peer), world.founders);
+    const directory = viewDirectory(this.directory, world.founders);
     const files = { record: this.record, state: readOutline(stored) };
     // The renewal of a stamp is no turn, so that it does not change a recorded run.
     const run = (action: () => void) => {
@@ -445,6 +455,7 @@ export class Machine {
       },
       peerFiles: peerFilesAsSeen(directory, skippedSaveSteps),
       isJoining: !world.founders.includes(uid) && stored === null,
+      mayFoundWithQuorum: world.mayFoundWithQuorum || skippedSaveSteps.includes('all founders'),
       random: () => random.next(),
       saveRecord: (record) =>
         this.#afterSaves(() => {

@@ -32,13 +32,16 @@ export function votersIn(state: ServerState | null, founders: readonly Uid[]): r
   return state?.membership === undefined ? founders : votersOf(state.membership.members);
 }
 
-/** Returns a view of a directory, in which each server has the files that `filesOf` returns. */
-export function viewDirectory(
-  filesOf: (uid: Uid) => ServerFiles,
-  founders: readonly Uid[],
-): PeerFiles {
+/** A state directory, which several servers may share. */
+export interface Directory {
+  readonly name: string;
+  filesOf(uid: Uid): ServerFiles;
+}
+
+/** Returns the view that a server has of its directory. */
+export function viewDirectory({ name, filesOf }: Directory, founders: readonly Uid[]): PeerFiles {
   return {
-    isLocal: true,
+    directory: name,
     has: (uid) => filesOf(uid).record !== null || filesOf(uid).state !== null,
     recordOf: (uid) => filesOf(uid).record,
     stateOf(uid) {

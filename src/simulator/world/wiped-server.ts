@@ -12,15 +12,18 @@ import { WrongStorageError } from '../../layers/lost-disk/storage-ids.ts';
 import { MissingStateError } from '../../state.ts';
 import { MachineClock } from './clock.ts';
 import { Machine, type MachineHost } from './machine.ts';
-import { type ServerFiles, votersIn } from './server-files.ts';
+import { type Directory, type ServerFiles, votersIn } from './server-files.ts';
 import type { World } from './world.ts';
 
 /** What a wiped server finds in its directory. */
 export const LEFTOVERS = {
   nothing: 'an empty disk',
+  'wrong directory': 'the wrong directory',
   ids: 'only its ids on the disk',
   'old copy': 'its backup',
-  'old state': 'the state from its backup',
+  'old directory': 'a backup of all servers in a directory of its own',
+  'old state': 'the state from its backup, written in place',
+  'copied state': 'the state from its backup, in a new file',
   original: 'the files that it has left behind in a move',
 } as const;
 export type Leftover = keyof typeof LEFTOVERS;
@@ -42,11 +45,12 @@ export function findWitnesses(world: World, uid: Uid, { state, record }: ServerF
   });
 }
 
-/** Creates a machine with these files for server `uid`. The caller starts it. */
+/** Creates a machine with these files in this directory for server `uid`. The caller starts it. */
 export function createWipedMachine(
   world: World,
   uid: Uid,
   { state, record }: ServerFiles,
+  directory: Directory,
 ): Machine {
   const { founders, replicaClass, skippedSaveSteps, hasJournals, omitsSaveCounts } = world;
   // The machine uses the world's network and timers, but none of its tracing and checks.
@@ -58,11 +62,12 @@ export function createWipedMachine(
     skippedSaveSteps,
     hasJournals,
     omitsSaveCounts,
+    mayFoundWithQuorum: world.mayFoundWithQuorum,
     get nowMs() {
       return world.nowMs;
     },
     trace: () => {},
-    filesBeside: (peer) => world.filesBeside(peer),
+    directoryOf: () => directory,
     later: (delayMs, action) => world.later(delayMs, action),
     // Sends a datagram through the simulated network, without tracing a loss.
     carry(datagram) {

@@ -22,12 +22,13 @@ import type { SkippableStep } from './disk.ts';
 import { type Forgery, forge } from './forger.ts';
 import { type Answer, Machine, type MachineHost, type ReplicaClass } from './machine.ts';
 import { type Datagram, Network } from './network.ts';
-import { NO_FILES, type ServerFiles } from './server-files.ts';
+import { type Directory, NO_FILES } from './server-files.ts';
 import { TRUST_RULES } from './skipped-trust-rules.ts';
 import { TrueTime } from './true-time.ts';
 
 /** The receiver id that the network uses for replies to clients. */
 const CLIENT = '0';
+const SHARED_DIRECTORY = 'shared';
 /** The reasons that the trace gives for a lost datagram. Stories print these texts. */
 const LOSS_REASON = {
   connectionCut: 'the connection is cut',
@@ -60,6 +61,8 @@ export interface WorldOptions {
   readonly isUnfounded?: boolean;
   /** If true, all servers keep their files in one directory, and can read each other's. */
   readonly sharesDirectory?: boolean;
+  /** If true, a quorum in one directory founds a cluster without the others, as in part I. */
+  readonly mayFoundWithQuorum?: boolean;
   /** If true, each save appends to a journal. Otherwise it replaces the state file. */
   readonly hasJournals?: boolean;
   /** If true, the servers run with `--lease-reads`. */
@@ -98,6 +101,7 @@ export class World extends TrueTime implements MachineHost {
   readonly hasLeaseReads: boolean;
   readonly isUnfounded: boolean;
   readonly sharesDirectory: boolean;
+  readonly mayFoundWithQuorum: boolean;
   readonly checksLinks: boolean;
   readonly network: Network;
   readonly machines: ReadonlyMap<Uid, Machine>;
@@ -131,6 +135,7 @@ export class World extends TrueTime implements MachineHost {
     this.hasLeaseReads = options.hasLeaseReads ?? false;
     this.isUnfounded = options.isUnfounded ?? false;
     this.sharesDirectory = options.sharesDirectory ?? false;
+    this.mayFoundWithQuorum = options.mayFoundWithQuorum ?? false;
     this.checksLinks = options.checksLinks ?? false;
     this.trace = options.trace;
     this.#wrong = options.wrong;
@@ -152,9 +157,14 @@ export class World extends TrueTime implements MachineHost {
     return this.#byHand || !this.skippedSaveSteps.every(isTrustRule);
   }
 
-  /** Returns the files of a server that its peers can see in their own directory. */
-  filesBeside(uid: Uid): ServerFiles {
-    return this.sharesDirectory ? this.receiverAt(uid).files : NO_FILES;
+  /** Returns the directory of a server that is not wiped. */
+  directoryOf(uid: Uid): Directory {
+    if (!this.sharesDirectory) return { name: uid, filesOf: () => NO_FILES };
+    const filesOf = (peer: Uid) => {
+      const wiped = this.wipedMachines.get(peer);
+      return (wiped?.directory.name === SHARED_DIRECTORY ? wiped : this.machine(peer)).files;
+    };
+    return { name: SHARED_DIRECTORY, filesOf };
   }
 
   /** Returns the machine of this uid. Throws if there is none. */

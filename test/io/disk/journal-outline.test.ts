@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { JournalFile } from '../../../src/io/disk/journal-file.ts';
 import { readJournalOutline } from '../../../src/io/disk/journal-outline.ts';
@@ -7,7 +8,7 @@ import { temporaryDirectory } from '../../support/processes.ts';
 
 test('readJournalOutline returns the latest counts and ids, and none of the data', (t) => {
   const directory = temporaryDirectory(t);
-  assert.equal(readJournalOutline(directory, 'A'), null);
+  assert.equal(readJournalOutline(join(directory, 'A.journal')), null);
   const file = new JournalFile(directory, 'A');
   t.after(() => file.close());
   const outlineAt = (count: number) => ({
@@ -23,6 +24,6 @@ test('readJournalOutline returns the latest counts and ids, and none of the data
     const data = { acceptedValue, kept: { links: [...links] } };
     file.save({ ...stateAfterDiskLoss('A', ['A', 'B']), ...outlineAt(count), ...data });
     links.push(acceptedValue);
-    assert.deepEqual(readJournalOutline(directory, 'A'), outlineAt(count));
+    assert.deepEqual(readJournalOutline(join(directory, 'A.journal')), outlineAt(count));
   }
 });

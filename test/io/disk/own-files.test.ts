@@ -6,9 +6,10 @@ import { basename, join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { Failure } from '../../../src/io/cli/failure.ts';
 import { removeTree } from '../../../src/io/cli/remove-tree.ts';
+import { ConflictError } from '../../../src/io/disk/conflict.ts';
 import { JournalFile } from '../../../src/io/disk/journal-file.ts';
 import { JsonStateFile } from '../../../src/io/disk/json-state-file.ts';
-import { ConflictError, FilesTakenError } from '../../../src/io/disk/own-files.ts';
+import { FilesTakenError } from '../../../src/io/disk/own-files.ts';
 import { readStateOnDisk } from '../../../src/io/disk/read-state.ts';
 import type { FileSystem } from '../../../src/io/disk/state-directory.ts';
 import { StorageIdFile } from '../../../src/io/disk/storage-id-file.ts';
@@ -111,6 +112,27 @@ function saveTwice(t: TestContext, open: Open, restarts: boolean) {
   return { ...(restarts ? open(t, directory) : first), directory, backup };
 }
 
+for (const File of [JsonStateFile, JournalFile]) {
+  test(`${File.name} advises a rename only if that lowers no save count`, NEEDS_UNLINK, (t) => {
+    for (const [theirs, advice] of [
+      [4, /rename it to/],
+      [5, /rename it to/],
+      [6, /may have later votes/],
+    ] as const) {
+      const [own, other] = [5, theirs].map((count, index) => {
+        const file = new File(temporaryDirectory(t), 'A');
+        t.after(() => file.close());
+        file.load();
+        file.save({ ...stateWith(`value ${index}`), saves: { A: count } });
+        return file;
+      });
+      if (!own || !other) assert.fail();
+      fs.renameSync(other.path, own.path);
+      assert.throws(() => own.check(), advice);
+    }
+  });
+}
+
 for (const [kind, open] of Object.entries(FILES)) {
   suite(`A change of ${kind} fails the next save or check, and stays`, NEEDS_UNLINK, () => {
     for (const [change, cause] of Object.entries(CHANGES)) {
@@ -125,9 +147,11 @@ for (const [kind, open] of Object.entries(FILES)) {
           const own = readStateOnDisk(directory, 'A');
           cause(file);
           const foreign = fs.readFileSync(path);
-          assert.throws(() => file[step](3), own === null ? FilesTakenError : ConflictError);
+          const keepsOwn = own !== null && !restarts; // the state has the ids too
+          assert.throws(() => file[step](3), keepsOwn ? ConflictError : FilesTakenError);
           assert.deepEqual(fs.readFileSync(path), foreign);
-          if (own === null) continue; // the state has the ids too
+          assert.equal(fs.existsSync(`${path}.conflict`), keepsOwn);
+          if (!keepsOwn) continue;
           fs.renameSync(`${path}.conflict`, path);
           assert.deepEqual(readStateOnDisk(directory, 'A'), own);
         }

@@ -23,6 +23,8 @@ function saved(t: TestContext, record = RECORD) {
   return { directory, file, path: file.path };
 }
 
+const NEEDS_LINUX = { skip: process.platform !== 'linux' && 'utimes may move the birth time' };
+
 const isOriginal = (directory: string) => readIdRecord(directory, 'A')?.isOriginal;
 
 suite('StorageIdFile', () => {
@@ -31,7 +33,7 @@ suite('StorageIdFile', () => {
     assert.deepEqual(file.load(), RECORD);
     fs.writeFileSync(path, fs.readFileSync(path, 'utf8').replace('r3', 'r4'));
     assert.throws(() => file.load(), /checksum is wrong/);
-    fs.writeFileSync(path, '{"version":4}');
+    fs.writeFileSync(path, '{"version":5}');
     assert.throws(() => file.load(), /newer version/);
   });
 
@@ -39,16 +41,50 @@ suite('StorageIdFile', () => {
     assert.equal(isOriginal(saved(t, { ...RECORD, isOriginal: false }).directory), false);
   });
 
-  test('keeps its stamp through chmod, touch, a hard link and mv', NEEDS_FILE_MODES, (t) => {
+  test(
+    'keeps its stamp through chmod, touch, a hard link and mv of its directory',
+    NEEDS_FILE_MODES,
+    (t) => {
+      const { directory, path } = saved(t);
+      fs.chmodSync(path, 0o400);
+      fs.utimesSync(path, new Date(), new Date());
+      fs.linkSync(path, `${path}.link`);
+      assert.equal(isOriginal(directory), true);
+      fs.renameSync(directory, `${directory}.moved`);
+      assert.equal(isOriginal(`${directory}.moved`), true);
+    },
+  );
+
+  test('loses its stamp in a backup made of hard links', NEEDS_FILE_MODES, (t) => {
     const { directory, path } = saved(t);
-    const other = temporaryDirectory(t);
-    fs.chmodSync(path, 0o400);
-    fs.utimesSync(path, new Date(), new Date());
-    fs.linkSync(path, `${path}.link`);
-    assert.equal(isOriginal(directory), true);
-    fs.renameSync(path, join(other, 'A.ids'));
-    assert.equal(isOriginal(other), true);
+    const backup = temporaryDirectory(t);
+    fs.linkSync(path, join(backup, 'A.ids'));
+    assert.deepEqual([isOriginal(directory), isOriginal(backup)], [true, false]);
   });
+
+  test('keeps a stamp of version 3, which names no directory', (t) => {
+    const { directory, path } = saved(t);
+    const { checksum: _, version: __, ...stored } = JSON.parse(fs.readFileSync(path, 'utf8'));
+    delete stored.stamp.directory;
+    fs.writeFileSync(path, withChecksum(stored, 3));
+    assert.equal(isOriginal(directory), true);
+  });
+
+  for (const name of ['A.json', 'A.journal']) {
+    test(`loses its stamp for good if ${name} was born after its last change`, NEEDS_LINUX, (t) => {
+      const { directory, file } = saved(t);
+      const state = join(directory, name);
+      fs.writeFileSync(state, 'a state');
+      const setChangedMs = (ms: number) => fs.utimesSync(state, ms / 1_000, ms / 1_000);
+      const bornMs = fs.statSync(state).birthtimeMs;
+      setChangedMs(Math.floor(bornMs / 2_000) * 2_000); // as on FAT
+      assert.equal(file.load()?.isOriginal, true);
+      setChangedMs(Math.floor(bornMs) - 500.5);
+      assert.equal(file.load()?.isOriginal, false);
+      fs.appendFileSync(state, ', which the server has loaded');
+      assert.equal(file.load()?.isOriginal, false);
+    });
+  }
 
   test('loses its stamp in a copy, and if a backup is copied over the file', (t) => {
     const { directory, file, path } = saved(t);
@@ -64,7 +100,7 @@ suite('StorageIdFile', () => {
     ['no birth time', () => 0n],
     ['the ctime as the birth time', (ctimeNs: bigint) => ctimeNs],
   ] as const) {
-    test(`with ${system}, trusts the file only until its ctime changes`, (t) => {
+    test(`with ${system} and slow syncs, trusts the file until its ctime changes`, (t) => {
       let [elapsedMs, calls] = [0n, 0n];
       for (const name of ['statSync', 'fstatSync'] as const) {
         const real = fs[name];
@@ -75,11 +111,14 @@ suite('StorageIdFile', () => {
           return Object.assign(stats, { birthtimeNs, ctimeMs: elapsedMs });
         });
       }
+      t.mock.method(fs, 'fsyncSync', () => {
+        elapsedMs += 3_000n;
+      });
       syncBuiltinESMExports();
       try {
         const { directory } = saved(t);
         assert.equal(isOriginal(directory), true);
-        elapsedMs = 60_000n; // a backup has got the same inode
+        elapsedMs += 60_000n; // a backup has got the same inode
         assert.equal(isOriginal(directory), false);
       } finally {
         t.mock.restoreAll();

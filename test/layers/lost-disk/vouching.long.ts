@@ -40,7 +40,7 @@ function wipe(cluster: Cluster, uid: string): void {
   for (const name of filesOf(cluster, uid)) unlinkSync(join(cluster.stateDirectory, name));
 }
 
-/** Moves a server's files to the directory of `apart`. They keep their stamp. */
+/** Moves a server's files to the directory of `apart`, where they count as a copy. */
 function moveFiles(cluster: Cluster, uid: string): void {
   mkdirSync(join(cluster.directory, uid));
   for (const name of filesOf(cluster, uid)) {
@@ -100,7 +100,7 @@ suite('The founding', () => {
     const port = await freePort();
     await Promise.all([start(a, '--http', `${port}`), start(b)]);
     await says(a, /A has no state yet, so it asks C to vouch/);
-    await assertTimesOut(cluster, /has no vote: it has asked C/);
+    await assertTimesOut(cluster, /has no vote: it has asked C[^;]*; start C, or check that/);
     const watch = startProgram(t, 'client.ts', ['--watch', '--cluster', cluster.clusterFile]);
     await watch.waitForOutput(/A #1 .* \(waits for C\) \| B /);
     const status = await client(cluster, 'A', '--status');
@@ -200,11 +200,19 @@ for (const flags of MODES) {
       const found = (server: Server) =>
         flags.includes('--members') ? server.start() : server.startAsTyped();
       await Promise.all([found(a), found(b)]);
+      if (/store|leaderless/.test(flags.join())) {
+        await says(a, /A has no state yet, so it asks C to vouch/);
+        await found(c);
+        await cluster.waitFor('the founding', () =>
+          cluster.uids.every((it) => cluster.isStamped(it)),
+        );
+        await c.kill();
+      }
       await write('A', 'first');
       await b.kill();
-      await found(c);
+      await c.startAsTyped();
       await write('C', 'second');
-      for (const { program } of [a, b, c]) assert.doesNotMatch(program.stdout, /vouch/);
+      assert.doesNotMatch(c.program.stdout, /vouch/);
 
       await cluster.kill();
       const moved = join(cluster.directory, 'moved');
@@ -287,15 +295,17 @@ test('two emptied servers do not outvote the survivor', async (t) => {
   assert.ok(!c.program.hasEnded);
 });
 
-test('after chmod and mv, a server votes with a quorum that is elsewhere', async (t) => {
-  const cluster = await startCluster(t);
-  assertPrints(await client(cluster, 'A', 'first'), /answered by/);
+test('after chmod and mv of its directory, a server votes with a quorum that is elsewhere', async (t) => {
+  const cluster = await prepareCluster(t);
+  await Promise.all(cluster.servers.map((it) => it.startAsTyped(...apart(cluster, it.uid))));
+  for (const uid of cluster.uids) assertPrints(await client(cluster, uid, 'first'), /answered by/);
   await cluster.kill();
-  for (const name of filesOf(cluster, 'B')) chmodSync(join(cluster.stateDirectory, name), 0o660);
-  moveFiles(cluster, 'B');
+  const moved = join(cluster.directory, 'moved');
+  renameSync(join(cluster.directory, 'B'), moved);
+  for (const name of readdirSync(moved)) chmodSync(join(moved, name), 0o660);
   await Promise.all([
-    cluster.server('A').start(),
-    cluster.server('B').start(...apart(cluster, 'B')),
+    cluster.server('A').startAsTyped(...apart(cluster, 'A')),
+    cluster.server('B').startAsTyped('--state-dir', moved),
   ]);
   assertPrints(await client(cluster, 'B', '--read'), /first/);
 });

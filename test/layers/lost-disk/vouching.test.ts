@@ -29,6 +29,7 @@ class Trio {
   /** The voters in the state of each server that knows of a change. */
   readonly voters = new Map<Uid, { uids: Uid[]; instanceNumber: number }>();
   isQuorumEnough = false;
+  mayFoundWithQuorum = true;
   isOutOfDescriptors = false;
   /** The servers whose files lie side by side. */
   sharing = '';
@@ -67,9 +68,10 @@ class Trio {
     this.#catchRefusal(uid, () => {
       const vouching = new Vouching(voter, found, {
         clock: { now: () => this.#nowMs, after },
-        peerFiles: files.viewDirectory(filesOf, UIDS),
+        peerFiles: files.viewDirectory({ name: isBeside(uid) ? 'shared' : uid, filesOf }, UIDS),
         random: () => ++this.#draws / 2 ** 32,
         isJoining: false,
+        mayFoundWithQuorum: this.mayFoundWithQuorum,
         saveRecord: (record) => {
           if (this.isOutOfDescriptors) throw new RangeError('EMFILE');
           directory.record = record;
@@ -423,6 +425,48 @@ suite('In a shared directory', () => {
     const trio = Trio.founded('ABC').kill(...UIDS);
     for (const uid of UIDS) trio.directories.set(uid, copyOf(trio.directory(uid)));
     assert.equal(trio.start('B').wait().summary, 'A is down, B waits for A C, C is down');
+  });
+
+  test('files do not answer because a peer runs somewhere else', () => {
+    const trio = Trio.founded('ABC').kill(...UIDS);
+    trio.sharing = 'AC';
+    trio
+      .start('A', copyOf(trio.directory('A')))
+      .start('B')
+      .wait();
+    assert.equal(trio.summary, 'A waits for C, B votes, C is down');
+  });
+
+  test('files do not answer because a quorum has run there earlier', () => {
+    const trio = Trio.founded('ABC').kill(...UIDS);
+    trio.start('A', copyOf(trio.directory('A'))).wait();
+    assert.equal(trio.summary, 'A waits for B C, B is down, C is down');
+  });
+
+  test('the record that a refused start has left does not let one server found', () => {
+    const trio = new Trio();
+    trio.sharing = 'ABC';
+    trio.start('A').wait().kill('A').start('B').wait();
+    assert.equal(trio.summary, 'A is down, B waits for A C, C is down');
+  });
+
+  test('a running peer refuses a quorum in the wrong directory before it founds', () => {
+    const trio = Trio.founded().kill('A', 'B');
+    trio.sharing = 'AB';
+    trio.directories.set('B', empty());
+    trio.start('A', empty()).start('B');
+    trio.inFlight.sort((a, b) => Number(a.to === 'C') - Number(b.to === 'C'));
+    assert.equal(trio.deliver().summary, 'A stops: empty, B stops: empty, C votes');
+  });
+
+  test('outside part I, the founding needs every server, even one that has left a record', () => {
+    const trio = Object.assign(new Trio(), { sharing: 'ABC', mayFoundWithQuorum: false });
+    for (const hasRecord of [false, true]) {
+      if (hasRecord) trio.kill('A', 'B').start('C').wait().kill('C');
+      trio.start('A').start('B').wait();
+      assert.equal(trio.summary, 'A waits for C, B waits for C, C is down');
+    }
+    assert.equal(trio.start('C').wait().summary, ALL_VOTE);
   });
 
   test('a copy waits for a peer that keeps its files elsewhere, or has lost its state', () => {
