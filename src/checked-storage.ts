@@ -169,5 +169,9 @@ const NO_ENVIRONMENT_MESSAGE =
   'the replica has no environment. If a layer has a constructor, remove it, and use #private ' +
   'fields or start() instead';
 
+export const HIDDEN_SAVE_MESSAGE =
+  'a layer has a method `save` that hides the one of the base class, so no vote would reach the ' +
+  'disk. Rename it to `#save`, or let it call `super.save()` before it returns';
+
 const ASYNC_SAVE_MESSAGE =
   'storage.save has returned a promise: it must be synchronous, and return only after the write';

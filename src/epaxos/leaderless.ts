@@ -554,7 +554,7 @@ export class Leaderless extends Instances {
     const answer = update(instance);
     if (instance.state === state) return answer; // a repeated message changes nothing
     this.markInstanceChanged(instanceNumber);
-    this.save();
+    this.saveOrThrow();
     this.onInstanceActivity(instanceNumber);
     return answer;
   }

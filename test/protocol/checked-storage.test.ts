@@ -41,6 +41,26 @@ test('save fails, and names the field, if JSON would change a part of `kept`', (
   }
 });
 
+for (const [kind, save] of Object.entries({
+  'saves something else': () => {},
+  'saves too late': function (this: object) {
+    queueMicrotask(() => Reflect.get(ReplicatedValue.prototype, 'save').call(this));
+  },
+})) {
+  test(`a replica sends no vote if a layer has a method \`save\` that ${kind}`, () => {
+    const server = new ReplicaHarness(PlainReplica, ['A', 'B', 'C']);
+    server.replica.start();
+    Object.assign(server.replica, { save });
+    const prepare = { instanceNumber: 1, proposalId: { number: 2, uid: 'B' } };
+    const before = server.sent.length;
+    assert.throws(
+      () => server.replica.receive('B', { type: 'prepare', ...prepare }),
+      /a layer has a method `save`/,
+    );
+    assert.equal(server.sent.length, before);
+  });
+}
+
 test('save freezes `kept`, so that no mutation can go unsaved', () => {
   const seen = ['a'];
   startKeeping({ seen, unset: undefined }).replica.save();

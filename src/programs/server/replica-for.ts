@@ -6,7 +6,6 @@
  * replica classes instead.
  */
 
-import { isDeepStrictEqual } from 'node:util';
 import { leaderlessReplicaFor } from '../../epaxos/replicas.ts';
 import { UsageError } from '../../io/cli/failure.ts';
 import type { ReplicaClass } from '../../io/host/host.ts';
@@ -25,22 +24,23 @@ type Flags = Parameters<typeof selectReplicaClass>[0] &
  */
 const COMMON_LAYERS = ['ClientAnswers', 'UpdateQueue', 'BackoffResolution', 'CatchUp'];
 
-/**
- * A class in a replica's prototype chain. Each call of a mixin makes a new class, so two layers
- * count as the same if their names and the names of their methods are equal.
- */
 interface Layer {
   readonly name: string;
-  readonly methods: readonly string[];
+  /**
+   * The source text. Each call of a mixin makes a new class, and an edited copy of a standard layer
+   * keeps its name and its methods. So only the text tells the two apart.
+   */
+  readonly source: string;
 }
+
+/** Matches a class that only names a stack. The compiler may add a block that sets the name. */
+const EMPTY_CLASS = /^[^{]*\{\s*(static\s*\{[^{}]*\}\s*)?\}$/;
 
 /** Lists the layers of a replica, outermost first. */
 function listLayers(Replica: ReplicaClass): readonly Layer[] {
   const layers: Layer[] = [];
-  let prototype = Replica.prototype;
-  for (; prototype !== Object.prototype; prototype = Object.getPrototypeOf(prototype)) {
-    const methods = Object.getOwnPropertyNames(prototype).filter((name) => name !== 'constructor');
-    layers.push({ name: prototype.constructor.name, methods });
+  for (let Class = Replica; Class !== Function.prototype; Class = Object.getPrototypeOf(Class)) {
+    layers.push({ name: Class.name, source: String(Class) });
   }
   return layers;
 }
@@ -70,9 +70,9 @@ export function replicaFor(options: Flags, UserReplica: ReplicaClass): ReplicaCl
     leaderlessReplicaFor(options) ?? selectReplicaClass(options) ?? UserReplica;
   const predefinedLayers = listLayers(PredefinedReplica);
   const standardLayers = [...predefinedLayers, ...listDefaultLayers(options)];
-  const isStandard = (layer: Layer) => standardLayers.some((one) => isDeepStrictEqual(one, layer));
+  const isStandard = ({ source }: Layer) => standardLayers.some((one) => one.source === source);
   const lostNames = layers
-    .filter((layer) => layer.methods.length > 0 && !isStandard(layer))
+    .filter((layer) => !EMPTY_CLASS.test(layer.source) && !isStandard(layer))
     .map(({ name }) => name);
   const restoredNames = COMMON_LAYERS.filter(
     (name) => !has(layers, name) && has(predefinedLayers, name),

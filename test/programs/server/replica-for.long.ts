@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
 import { LeaderlessReplica } from '../../../src/epaxos/replicas.ts';
 import type { ReplicaClass } from '../../../src/io/host/host.ts';
 import { LOOPBACK } from '../../../src/io/processes/free-port.ts';
@@ -13,7 +14,7 @@ import { MembersReplica, MembersStoreReplica, StoreReplica } from '../../../src/
 import { prepareCluster, run, temporaryDirectory } from '../../support/processes.ts';
 import { PROJECT } from '../../support/project.ts';
 import { readServerOptions } from '../../support/server-options.ts';
-import { editServer } from '../../support/sources.ts';
+import { editServer, readSourceFile } from '../../support/sources.ts';
 import { transpileText } from '../../tools/transpile.ts';
 
 function optionsWith(...flags: readonly string[]) {
@@ -60,6 +61,21 @@ test('replicaFor does not mistake a custom mixin for a built-in one of the same 
     };
   const options = optionsWith('--store');
   assert.throws(() => replicaFor(options, Log(PlainReplica)), /would lose your Log/);
+});
+
+test('replicaFor refuses an edited copy of a standard layer, and a layer with only a field', async (t) => {
+  const edited = readSourceFile('src/sync-strategy.ts')
+    .replaceAll("from './", "from './src/")
+    .replace('super.start();', 'super.start(); console.log();');
+  const file = join(temporaryDirectory(t), 'my-catch-up.mjs');
+  await transpileText(edited, file);
+  const { CatchUp } = await import(pathToFileURL(file).href);
+  const options = optionsWith('--store');
+  assert.throws(() => replicaFor(options, CatchUp(PlainReplica)), /would lose your CatchUp/);
+  class Counter extends PlainReplica {
+    count = 0;
+  }
+  assert.throws(() => replicaFor(options, Counter), /would lose your Counter/);
 });
 
 /** Writes a copy of `server.ts` as `editServer` returns it, with `neededImports` added. */
