@@ -222,6 +222,8 @@ function parseJson(bytes: Uint8Array): unknown {
 const MASTER_MODE_MARKER = ' with leases';
 /** Takes its place if the servers run with `--heartbeats`. */
 const HEARTBEATS_MARKER = ' with heartbeats';
+/** Ends the name of a cluster of log servers. */
+export const TEXTBOOK_LOG_MARKER = ' with a textbook log';
 
 /**
  * Returns why the cluster name in a datagram does not match `ownCluster`, or null. The receiver

@@ -179,12 +179,17 @@ export function adviceForLostState({ uid, cluster, hasMembers }: AdviceOptions):
   );
 }
 
-/** Says why a call at a node of the cluster `uids` has timed out. */
-export function explainTimeout(uids: readonly Uid[], hasQuorum: boolean): string {
-  return hasQuorum
-    ? 'the time is up, although the node has lately heard from a quorum: make fewer calls at ' +
-        'once, or raise timeoutMs'
-    : `no quorum of the nodes ${uids.join(', ')} has answered in time`;
+/** Says why a call at node `uid` of the cluster `uids` has timed out. `master` is the known one. */
+export function explainTimeout(uid: Uid, uids: readonly Uid[], master: Uid | null): string {
+  if (master === null) return `no quorum of the nodes ${uids.join(', ')} has answered in time`;
+  const relief = 'make fewer calls at once, or raise timeoutMs';
+  if (master === uid) {
+    return `the time is up, although the node has lately heard from a quorum: ${relief}`;
+  }
+  return (
+    `the time is up, although node ${uid} has lately heard from the master: check that the ` +
+    `network lets ${uid} send to ${master}. If other calls at ${uid} succeed, ${relief}`
+  );
 }
 
 /** Explains why a handover or a change of members, the `subject`, was not confirmed. */

@@ -415,7 +415,7 @@ class EmbeddedNode {
     const why =
       waitsFor.length > 0
         ? describeMissingVote(uid, waitsFor)
-        : explainTimeout(uids, this.status().hasQuorum);
+        : explainTimeout(uid, uids, this.status().master);
     return { why, cause: latestWarning ?? undefined };
   }
 

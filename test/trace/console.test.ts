@@ -650,3 +650,11 @@ test('shorten() truncates text to a column width without splitting a character',
   ];
   for (const [text, columns, expected] of table) assert.equal(shorten(text, columns), expected);
 });
+
+test('a server that skips phase 1 speaks of a lease only if it has a layer for leases', () => {
+  const lead = { event: 'lead', ...round, count: 0, servers: 3, bound: null } as const;
+  const lineWith = (layer: string) =>
+    shortLines({ event: 'start', uids: ['A'], layers: [layer], restored: false, state }, lead);
+  assert.match(`${lineWith('MasterLeases').at(-1)}`, /I hold the lease/);
+  assert.doesNotMatch(`${lineWith('MyLayer').at(-1)}`, /lease/);
+});

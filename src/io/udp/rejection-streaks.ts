@@ -7,20 +7,24 @@ const MAX_STREAKS = 64;
 
 /** A *streak* is a series of rejected messages from one sender, with no accepted one in between. */
 export class RejectionStreaks {
-  /** When each sender's streak began. */
-  readonly #startMs = new Map<string, number>();
+  /** When each sender's streak began, and the reason for its latest rejection. */
+  readonly #streaks = new Map<string, { readonly startMs: number; readonly why: string }>();
+
+  /** Tests whether the sender's previous message was rejected for the same reason. */
+  isRepetition(sender: string, why: string): boolean {
+    return this.#streaks.get(sender)?.why === why;
+  }
 
   /** Records a rejection. Returns whether the sender's streak is long enough to report. */
-  add(sender: string, nowMs: number): boolean {
-    const startMs = this.#startMs.get(sender);
-    if (startMs !== undefined) return nowMs - startMs >= MIN_STREAK_MS;
-    if (this.#startMs.size >= MAX_STREAKS) this.#startMs.clear();
-    this.#startMs.set(sender, nowMs);
-    return false;
+  add(sender: string, why: string, nowMs: number): boolean {
+    const startMs = this.#streaks.get(sender)?.startMs ?? nowMs;
+    if (!this.#streaks.has(sender) && this.#streaks.size >= MAX_STREAKS) this.#streaks.clear();
+    this.#streaks.set(sender, { startMs, why });
+    return nowMs - startMs >= MIN_STREAK_MS;
   }
 
   /** Records that a message of this sender was accepted. */
   end(sender: string): void {
-    this.#startMs.delete(sender);
+    this.#streaks.delete(sender);
   }
 }

@@ -490,8 +490,10 @@ export class UdpMessenger implements Messenger {
 
   #reject(from: string, why: string, isFromServer = this.#transport.addressBook.has(from)): void {
     if (this.#receiver === null) return; // a server's trace must begin with its start event
-    this.#turns.traceThrottled({ event: 'reject', from, why });
-    if (isFromServer && this.#rejectionStreaks.add(from, performance.now())) {
+    // A peer's heartbeats would otherwise push the advice off the screen.
+    const isRepetition = isFromServer && this.#rejectionStreaks.isRepetition(from, why);
+    if (!isRepetition) this.#turns.traceThrottled({ event: 'reject', from, why });
+    if (isFromServer && this.#rejectionStreaks.add(from, why, performance.now())) {
       this.#warn({ kind: 'keeps rejecting', source: from, why });
     }
   }

@@ -1,7 +1,12 @@
 /** The network of the log server: one UDP socket, which can delay and drop what it sends. */
 import type { RemoteInfo, Socket } from 'node:dgram';
 import type { Uid } from '../../composable-paxos.ts';
-import { decodeFields, isClientMessage, parseDatagram } from '../../datagrams.ts';
+import {
+  decodeFields,
+  isClientMessage,
+  parseDatagram,
+  TEXTBOOK_LOG_MARKER,
+} from '../../datagrams.ts';
 import type { ClientAddress } from '../../environment.ts';
 import { type Address, addressOf, formatAddress, splitAddress } from '../../io/cluster.ts';
 import { SHORT_PROBE } from '../../io/udp/fragmentation.ts';
@@ -22,7 +27,7 @@ export class LogMessenger {
   constructor(socket: Socket, options: LogOptions) {
     this.#socket = socket;
     this.#options = options;
-    this.#clusterName = `${clusterName(options.uids, false)} with a textbook log`;
+    this.#clusterName = clusterName(options.uids, false) + TEXTBOOK_LOG_MARKER;
   }
 
   /** Passes each valid message to the replica, and the reason for each other one to `onIgnored`. */

@@ -41,6 +41,7 @@ import type { FoundMembers } from './find-members.ts';
 import type { AdviceOptions } from './recovery-advice.ts';
 import {
   adviceAfterStop,
+  adviceForDefaultCluster,
   adviceForWarning,
   explainUnusableState,
   explainUnusableStorageIds,
@@ -107,6 +108,7 @@ export class ProcessHost implements Host {
     const where = formatAddress(listen ?? addressOf(cluster, uid));
     this.#writeAdvice(`server ${uid} listens on ${where} and keeps ${resolve(file.path)}`);
     if (this.#http !== null) this.#lines.write(`server ${uid} answers HTTP at ${this.#http.url}`);
+    this.#writeAdvice(...adviceForDefaultCluster(this.#options));
     const warning = durabilityWarning();
     if (warning !== null) this.#writeAdvice(warning);
   }

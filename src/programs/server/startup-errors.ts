@@ -8,8 +8,9 @@
 
 import * as fs from 'node:fs';
 import { basename, join } from 'node:path';
+import { TEXTBOOK_LOG_MARKER } from '../../datagrams.ts';
 import { describeError, Failure, FailureWithAdvice } from '../../io/cli/failure.ts';
-import { originOf } from '../../io/cluster.ts';
+import { DEFAULT_ORIGIN, formatAddress, isLoopback, originOf } from '../../io/cluster.ts';
 import { describeMissingFlag, isReplaced } from '../../io/disk/extension-files.ts';
 import { readJsonState } from '../../io/disk/json-state-file.ts';
 import { FilesTakenError } from '../../io/disk/own-files.ts';
@@ -57,12 +58,14 @@ export function explainUnusableState(
     return failure(
       why,
       `To keep the data, list exactly the servers ${error.members} in ${origin} again.`,
+      ...adviceToStartOver(options),
     );
   }
   if (error instanceof FatalStateError) {
     return failure(
       why,
       'To keep the data, start the server with the flags and layers that it had before.',
+      ...adviceToStartOver(options),
     );
   }
   if (file.isIntact) {
@@ -117,7 +120,7 @@ export function adviceAfterStop(error: unknown, options: AdviceOptions): string[
 export function adviceForWarning(warning: ServerWarning, options: AdviceOptions): string[] {
   switch (warning.kind) {
     case 'other cluster':
-      return adviceForOtherCluster(warning.source, options);
+      return adviceForOtherCluster(warning.source, warning.theirs, options);
     case 'other key':
       return [
         `${options.uid} and ${warning.peer} ignore each other: they do not have the same key.`,
@@ -182,9 +185,31 @@ export function adviceForWarning(warning: ServerWarning, options: AdviceOptions)
   }
 }
 
+/** Returns the advice for a server that has `--listen`, but seems to lack `--cluster`. */
+export function adviceForDefaultCluster({ uid, cluster, listen }: AdviceOptions): string[] {
+  const listed = cluster.get(uid);
+  if (listen === null || listed?.origin !== DEFAULT_ORIGIN || !isLoopback(listed)) return [];
+  if (formatAddress(listen) === formatAddress(listed)) return [];
+  return [
+    `${DEFAULT_ORIGIN} lists ${uid} at ${formatAddress(listed)}, which is not where it listens. ` +
+      `If the servers have other addresses, restart ${uid} with --cluster and their cluster file.`,
+  ];
+}
+
 /** Returns the advice for a message from a server with other flags or another server list. */
-function adviceForOtherCluster(source: string, { uid, cluster }: AdviceOptions): string[] {
+function adviceForOtherCluster(
+  source: string,
+  theirs: string,
+  { uid, cluster }: AdviceOptions,
+): string[] {
   const sender = UID.test(source) ? `Server ${source}` : `The server at ${source}`;
+  if (theirs.endsWith(TEXTBOOK_LOG_MARKER)) {
+    return [
+      `${sender} is a log server, which speaks another protocol, so ${uid} ignores it.`,
+      `Run the same program in all terminals. To make ${uid} a log server, stop it, and type:`,
+      `    node --import tsx src/programs/log-server/server.ts ${uid}`,
+    ];
+  }
   return [
     `${sender} was started with other flags or another server list, so ${uid} ignores it.`,
     `Restart all servers with the same list in ${originOf(cluster)}, and with the same ` +

@@ -16,11 +16,17 @@ import {
   type StorageProblem,
   WrongStorageError,
 } from '../../../src/layers/lost-disk/storage-ids.ts';
-import { explainFailure, explainStorageIds } from '../../../src/library/node-errors.ts';
+import {
+  explainFailure,
+  explainStorageIds,
+  explainTimeout,
+} from '../../../src/library/node-errors.ts';
 import { explainMissingAddress } from '../../../src/programs/server/member-errors.ts';
 import { adviceToStartOver } from '../../../src/programs/server/recovery-advice.ts';
 import {
   adviceAfterStop,
+  adviceForDefaultCluster,
+  adviceForWarning,
   explainUnusableState,
   explainUnusableStorageIds,
 } from '../../../src/programs/server/startup-errors.ts';
@@ -337,4 +343,32 @@ suite('A server that a peer refuses warns of a split brain', () => {
     assert.doesNotMatch(advise(false), /split brain/);
     assert.match(advise(true), /split brain.*To keep the data.*rejoin: true/);
   });
+});
+
+test('a server whose list has grown says how to keep the data, and how to start over', (t) => {
+  const directory = temporaryDirectory(t);
+  const file = new JsonStateFile(directory, 'A');
+  t.after(() => file.close());
+  file.save({ ...stateAfterDiskLoss('A', UIDS), votesFrom: 1 });
+  const advice = adviceOf(failureOf(directory, [], [...UIDS, 'D', 'E'])).join(' ');
+  assert.match(advice, /list exactly the servers .* To start over/);
+});
+
+test('a server that listens elsewhere than config.ts says is told of --cluster', () => {
+  const adviceWith = (...flags: string[]) =>
+    adviceForDefaultCluster(readServerOptions(['B', '--members', ...flags])).join(' ');
+  assert.match(adviceWith('--listen', '127.0.0.2:1'), /config\.ts lists B at .* with --cluster/);
+  assert.equal(adviceWith(), '');
+});
+
+test('a server beside a log server is told to run the same program, not other flags', () => {
+  const names = { theirs: 'A B C with a textbook log', ours: 'A B C' };
+  const warning = { kind: 'other cluster', source: 'A', ...names } as const;
+  const advice = adviceForWarning(warning, readServerOptions(['C'])).join(' ');
+  assert.match(advice, /A is a log server.*log-server\/server\.ts C$/);
+});
+
+test('a follower whose call times out points to the network, and a master to its load', () => {
+  assert.match(explainTimeout('B', UIDS, 'A'), /master: check that the network lets B send to A/);
+  assert.match(explainTimeout('A', UIDS, 'A'), /quorum: make fewer calls/);
 });
