@@ -3,7 +3,7 @@
  * changes what a command does, so old and new nodes agree, and saved logs still replay.
  */
 import { NodeError, type NodeErrorCode } from './layers/api.ts';
-import { findLosses, findLossesOfState, type Losses } from './layers/json-losses.ts';
+import { findLosses, type Losses } from './layers/json-losses.ts';
 import type { AppliedStep } from './layers/machine-definition.ts';
 
 export class MachineWarnings {
@@ -16,21 +16,15 @@ export class MachineWarnings {
   }
 
   checkInitial(initial: unknown): void {
-    const losses = findLossesOfState(initial, 'machine.initial');
-    this.#report('INVALID_OPTIONS', 'state', losses);
+    this.#report('INVALID_OPTIONS', 'state', findLosses(initial, 'machine.initial'));
   }
 
   checkCommand(command: unknown): void {
     this.#report('INVALID_COMMAND', 'command', findLosses(command, 'command'));
   }
 
-  checkStep(step: AppliedStep): void {
-    const { state, command, output } = step;
-    // The search for an object at two places is cheap only in a state that had none before.
-    const losses = this.#warnedTopics.has('state twoPlaces')
-      ? findLosses(output.state, 'state', state)
-      : findLossesOfState(output.state, 'state', state, command);
-    this.#report('APPLY_FAILED', 'state', losses);
+  checkStep({ state, output }: AppliedStep): void {
+    this.#report('APPLY_FAILED', 'state', findLosses(output.state, 'state', state));
     this.#report('APPLY_FAILED', 'result', findLosses(output.result, 'result'));
   }
 

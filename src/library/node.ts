@@ -369,10 +369,12 @@ class EmbeddedNode {
     const { isSent } = result;
     const reply = result.outcome === 'answered' ? result.reply : null;
     if (reply?.type !== 'answered') return { result, applied: null, isSent };
+    const applied = this.#outcomes.get(reply.requestId) ?? parseAnswer(reply.answer);
+    // A rejection has a hash of its own.
+    if (applied !== null && 'mayBeRejection' in applied) return { result, applied, isSent };
     if (reply.commandHash !== undefined && reply.commandHash !== this.#replica.hashOf(value)) {
       throw new NodeError('INVALID_OPTIONS', USED_ID);
     }
-    const applied = this.#outcomes.get(reply.requestId) ?? parseAnswer(reply.answer);
     return { result, applied, isSent };
   }
 

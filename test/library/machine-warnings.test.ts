@@ -19,23 +19,23 @@ test('a node warns once of each loss in initial, a command, a state and a result
   const machine = {
     initial: { n: -0 },
     apply: (_state: unknown, command: object) => {
-      return { state: { first: command, last: command }, result: { why: undefined } };
+      return { state: { first: command, last: undefined }, result: { why: undefined } };
     },
   };
   const { state, warnings } = await run(t, machine, [{ a: undefined }, { b: undefined }]);
-  assert.deepEqual(state, { first: {}, last: {} });
+  assert.deepEqual(state, { first: {} });
   assert.deepEqual(
     warnings.map((warning) => warning.split(/,|:/)[0]),
     [
       'INVALID_OPTIONS machine.initial.n is -0',
       'INVALID_COMMAND command.a is undefined',
-      'APPLY_FAILED state.first',
+      'APPLY_FAILED state.last is undefined',
       'APPLY_FAILED result.why is undefined',
     ],
   );
 });
 
-test('a node does not warn of objects that move, or that a result shares', async (t) => {
+test('a node neither refuses nor warns of objects that move, or that a result shares', async (t) => {
   type State = { jobs: readonly object[]; running: object | null };
   const apply = ({ jobs, running }: State, job: object | null) =>
     job === null

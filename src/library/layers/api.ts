@@ -190,8 +190,8 @@ export type NodeErrorCode =
   /** The command is not JSON data, or is too large. It was not sent. */
   | 'INVALID_COMMAND'
   /**
-   * `apply` threw, mutated its arguments, or returned invalid data. The state is unchanged. As a
-   * warning: the command has taken effect, but perhaps not as in a direct call of `apply`.
+   * `apply` threw, was not deterministic, mutated its arguments, or returned invalid data. The state
+   * is unchanged. As a warning: the command has taken effect, but perhaps not as in a direct call.
    */
   | 'APPLY_FAILED'
   /** A read got no answer, or a command was never sent. It is safe to call again. */

@@ -11,6 +11,7 @@ import {
   type EncodedCommand,
   MAX_STATE_LENGTH,
   type MachineDefinition,
+  parseRejection,
   splitCommand,
 } from './machine-definition.ts';
 import { applyChecked } from './mutation-check.ts';
@@ -26,10 +27,13 @@ const FAILED = '!';
 const TOO_LONG = '#';
 const NO_RESULT = '';
 
-/** What `apply` did with a command. `length` estimates the memory that the result keeps. */
+/**
+ * What `apply` did with a command. `length` estimates the memory that the result keeps.
+ * `mayBeRejection` says that the chain may hold a rejection in place of the command.
+ */
 export type Applied =
   | { readonly result: unknown; readonly length: number }
-  | { readonly error: unknown };
+  | { readonly error: unknown; readonly mayBeRejection?: true };
 
 const NOTHING_APPLIED: Applied = { result: undefined, length: 0 };
 
@@ -41,7 +45,9 @@ export function isCompleteAnswer(answer: string): boolean {
 /** Interprets an answer from the client table. Returns null if the result was too long for it. */
 export function parseAnswer(answer: string): Applied | null {
   if (answer.startsWith(TOO_LONG)) return null;
-  if (answer === FAILED) return { error: new Error('its error is no longer known') };
+  if (answer === FAILED) {
+    return { error: new Error('its error is no longer known'), mayBeRejection: true };
+  }
   if (answer === NO_RESULT) return NOTHING_APPLIED;
   return { result: freezeJson(JSON.parse(answer), 'result').value, length: answer.length };
 }
@@ -134,6 +140,10 @@ export class JsonMachine implements StateMachine {
 
   #run({ json, version, checksMutation }: EncodedCommand): { answer: string; applied: Applied } {
     try {
+      const reason = parseRejection(json);
+      if (reason !== null) {
+        return { answer: FAILED, applied: { error: new TypeError(reason), mayBeRejection: true } };
+      }
       const command = freezeJson(JSON.parse(json), 'command').value;
       const apply = (...args: [unknown, unknown]) =>
         checkOutput(this.#definition.apply(...args, version));
@@ -141,7 +151,7 @@ export class JsonMachine implements StateMachine {
         ? applyChecked(apply, this.state, command)
         : apply(this.state, command);
       const { state, result } = freezeOutput(output);
-      this.#definition.onApplied?.({ state: this.state, command, version, output });
+      this.#definition.onApplied?.({ state: this.state, output });
       this.#state = state;
       if (result === null) return { answer: NO_RESULT, applied: NOTHING_APPLIED };
       return {
@@ -187,7 +197,7 @@ export class JsonMachine implements StateMachine {
 }
 
 /** Validates the shape of what `apply` has returned. */
-function checkOutput(output: unknown): AppliedStep['output'] {
+export function checkOutput(output: unknown): AppliedStep['output'] {
   if (isPromise(output)) {
     output.catch(() => {}); // an unhandled rejection would end the process of every node
     throw new TypeError('apply must not be async');
@@ -196,7 +206,8 @@ function checkOutput(output: unknown): AppliedStep['output'] {
   throw new TypeError('apply must return { state, result }');
 }
 
-function freezeOutput({ state, result }: AppliedStep['output']) {
+/** Copies the state and the result. Throws if one is not JSON data, or is too long. */
+export function freezeOutput({ state, result }: AppliedStep['output']) {
   return {
     state: freezeJson(state, 'state', MAX_STATE_LENGTH),
     result: result === undefined ? null : freezeJson(result, 'result', MAX_STATE_LENGTH),

@@ -5,6 +5,7 @@ import { excerpt } from '../../validation/mismatch.ts';
 import { isRecord } from '../../validation/shapes.ts';
 import { NodeError } from './api.ts';
 import { type FrozenJson, formatHash, freezeJson, TooLongError } from './frozen-json.ts';
+import { findFault, findFaultOfState } from './json-losses.ts';
 
 const MACHINE_FIELDS = ['name', 'version', 'initial', 'apply'];
 
@@ -23,16 +24,16 @@ export interface MachineDefinition {
   readonly id: string;
   readonly version: number;
   readonly initial: FrozenJson;
+  /** Why no command may be applied to `initial`; null if it has no fault. */
+  readonly initialFault: string | null;
   readonly apply: (state: unknown, command: unknown, version: number) => unknown;
   /** Called after each command that succeeds. */
   readonly onApplied?: (step: AppliedStep) => void;
 }
 
-/** The frozen arguments of a call of `apply`, and its valid output as it was before freezing. */
+/** The frozen state that `apply` was given, and its valid output as it was before freezing. */
 export interface AppliedStep {
   readonly state: unknown;
-  readonly command: unknown;
-  readonly version: number;
   readonly output: { readonly state: unknown; readonly result?: unknown };
 }
 
@@ -49,7 +50,8 @@ export function defineMachine(machine: unknown): MachineDefinition {
   try {
     const initial = freezeJson(machine['initial'], 'machine.initial', MAX_STATE_LENGTH);
     const id = formatHash(freezeJson([name, initial.value], 'machine.initial').hash);
-    return { id, version, initial, apply: machine['apply'].bind(machine) };
+    const initialFault = findFaultOfState(machine['initial'], 'machine.initial');
+    return { id, version, initial, initialFault, apply: machine['apply'].bind(machine) };
   } catch (error) {
     throw invalid(messageOf(error));
   }
@@ -67,8 +69,8 @@ export function checkOptionNames(options: object, names: readonly string[], path
 export interface EncodedCommand {
   readonly version: number;
   /**
-   * Whether the nodes must look for a mutation by `apply`. Before release 3.0, not every command
-   * had this mark, and one without it must keep its outcome.
+   * Whether the nodes must look for a mutation by `apply`. A master removes this mark after its dry
+   * run. Masters of release 2.0 and 3.0 make none, and leave the mark.
    */
   readonly checksMutation: boolean;
   readonly json: string;
@@ -81,6 +83,8 @@ export interface EncodedCommand {
 export function encodeCommand(command: unknown, version: number, checksMutation = true): string {
   try {
     const json = JSON.stringify(freezeJson(command, 'command', MAX_VALUE_BYTES).value);
+    const fault = findFault(command, 'command');
+    if (fault !== null) throw new TypeError(fault);
     const line = `${version}${checksMutation ? '!' : ''} ${json}`;
     if (isValue(line)) return line;
     throw new TooLongError();
@@ -102,6 +106,25 @@ export function splitCommand(line: string): EncodedCommand | null {
     checksMutation: mark === '!',
     json: line.slice(prefix.length),
   };
+}
+
+/** Takes the place of a command's JSON. It is not JSON, so earlier releases fail the command too. */
+const REJECTED = '!';
+const NO_REASON =
+  'apply is not deterministic, mutates its arguments, or returns data that a node cannot keep';
+
+/**
+ * Encodes what the master proposes in place of a command that has failed its dry run: `1 !"why"`.
+ * Without a reason, it is no longer than any command. The format is stored, and cannot change.
+ */
+export function encodeRejection(version: number, reason: string | null): string {
+  return `${version} ${REJECTED}${reason === null ? '' : JSON.stringify(reason)}`;
+}
+
+/** Returns the reason of a rejection, or null if this is the JSON of a command. */
+export function parseRejection(json: string): string | null {
+  if (!json.startsWith(REJECTED)) return null;
+  return json === REJECTED ? NO_REASON : JSON.parse(json.slice(REJECTED.length));
 }
 
 /** Whether a user's function has returned a promise. */

@@ -1,22 +1,75 @@
 /**
  * Finds out whether `apply` mutates its arguments. A frozen object does not always throw at a
  * mutation: outside strict mode, and under `Reflect.set`, it ignores it. The command would then
- * succeed without its effect. So `apply` first runs on proxies, which notice every mutation.
+ * succeed without its effect. So `apply` also runs on proxies, which notice every mutation.
  *
  * A proxy is made only for an object that `apply` reads, so the rest of a state costs no time.
  *
  * The output of that run cannot be kept, because `apply` can tell a proxy from a frozen object, as
- * with `Object.isFrozen` or `util.inspect`. For the same reason, what `apply` sees of a proxy cannot
- * change: it decides the outcomes of stored commands, and of those that earlier releases apply.
+ * with `util.inspect`. For the same reason, what `apply` sees in `applyChecked` cannot change: it
+ * decides the outcomes of stored commands, and of those that earlier releases apply.
  */
+import { withReplacements } from './fake-globals.ts';
 
-/** Applies a command to frozen arguments. Throws a `TypeError` if `apply` mutates one. */
+/** What a call on proxies has shown. */
+export interface WatchedCall<Output> {
+  /** It may hold proxies: see `originalOf`. */
+  readonly output: Output;
+  /** The first property that was to be changed. */
+  readonly mutatedPath: string | null;
+  /** False if a proxy has misled `apply`, which may then do something else on frozen objects. */
+  readonly isConclusive: boolean;
+}
+
+/**
+ * Calls `apply` on proxies of its frozen arguments. Meanwhile, `Object.isFrozen`, `Object.freeze`
+ * and `structuredClone` take a proxy for its original. Immer, for one, depends on that.
+ */
+export function runOnProxies<Output>(
+  apply: (state: unknown, command: unknown) => Output,
+  state: unknown,
+  command: unknown,
+): WatchedCall<Output> {
+  const run = newRun();
+  const { isFrozen, freeze } = Object;
+  const clone = globalThis.structuredClone;
+  const cloneOriginal: typeof clone = (value, options) => {
+    try {
+      return clone((originalOf(value) ?? value) as typeof value, options);
+    } catch (error) {
+      run.isConclusive = false; // a part of the value may be a proxy
+      throw error;
+    }
+  };
+  const output = withReplacements(
+    [
+      [Object, 'isFrozen', (value: unknown) => originalOf(value) !== undefined || isFrozen(value)],
+      [Object, 'freeze', (value: unknown) => (originalOf(value) ? value : freeze(value))],
+      [globalThis, 'structuredClone', clone === undefined ? clone : cloneOriginal],
+    ],
+    () => apply(watch(state, run, null, 'state'), watch(command, run, null, 'command')),
+  );
+  return { output, mutatedPath: run.mutatedPath, isConclusive: run.isConclusive };
+}
+
+/** The key under which a proxy gives its original. */
+const ORIGINAL = Symbol('original');
+
+/** Returns the frozen object for which a proxy stands; undefined for any other value. */
+export function originalOf(value: unknown): object | undefined {
+  return typeof value === 'object' && value !== null ? Reflect.get(value, ORIGINAL) : undefined;
+}
+
+/**
+ * Applies a command that has had no dry run, because a master of release 2.0 or 3.0 has proposed
+ * it. Throws a `TypeError` if `apply` mutates an argument.
+ */
 export function applyChecked<Output>(
   apply: (state: unknown, command: unknown) => Output,
   state: unknown,
   command: unknown,
 ): Output {
-  const run: Run = { proxies: new Map(), mutatedPath: null };
+  const run = newRun();
   let hasThrown = false;
   try {
     apply(watch(state, run, null, 'state'), watch(command, run, null, 'command'));
@@ -43,7 +96,7 @@ function checkOnCopies(
   if (JSON.stringify(commandCopy) !== commandText) throw mutationError('command');
 }
 
-function mutationError(path: string): TypeError {
+export function mutationError(path: string): TypeError {
   return new TypeError(`apply mutates ${path}: it must return a changed copy`);
 }
 
@@ -53,6 +106,11 @@ interface Run {
   readonly proxies: Map<object, object>;
   /** The first property that was to be changed. */
   mutatedPath: string | null;
+  isConclusive: boolean;
+}
+
+function newRun(): Run {
+  return { proxies: new Map(), mutatedPath: null, isConclusive: true };
 }
 
 type Key = string | symbol;
@@ -85,6 +143,7 @@ class Watcher implements ProxyHandler<object> {
   }
 
   get(_target: object, key: Key): unknown {
+    if (key === ORIGINAL) return this.#original;
     return watch(Reflect.get(this.#original, key), this.#run, this, key);
   }
 
@@ -103,7 +162,14 @@ class Watcher implements ProxyHandler<object> {
     return { value, writable: true, enumerable: isOrdinary, configurable: isOrdinary };
   }
 
+  /** Unlike its original, a proxy must be extensible, because its target is. */
+  isExtensible(): boolean {
+    this.#run.isConclusive = false;
+    return true;
+  }
+
   preventExtensions(): boolean {
+    this.#run.isConclusive = false;
     return false;
   }
 

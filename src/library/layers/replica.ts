@@ -1,4 +1,4 @@
-/** The mixin stack of a node: the store with heartbeats, and six more layers. */
+/** The mixin stack of a node: the store with heartbeats, and seven more layers. */
 import type { UpdateWithRequestId } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientAddress } from '../../environment.ts';
@@ -23,6 +23,7 @@ import { LocalView } from './local-view.ts';
 import type { MachineDefinition } from './machine-definition.ts';
 import type { RecentOutcomes } from './recent-outcomes.ts';
 import { Relay } from './relay.ts';
+import { Screening } from './screening.ts';
 import type { Subscribers } from './subscribers.ts';
 import { TokenFloor } from './token-floor.ts';
 import { UserMachine } from './user-machine.ts';
@@ -47,7 +48,8 @@ export function nodeReplica(
   definition: MachineDefinition,
   Base: Constructor<Store & HeartbeatLeases>,
 ) {
-  return LocalView(DigestComparison(UserMachine(LeaderTracking(Relay(Base)), definition)));
+  const Machine = UserMachine(LeaderTracking(Relay(Base)), definition);
+  return LocalView(DigestComparison(Screening(Machine, definition)));
 }
 
 export type NodeReplica = InstanceType<ReturnType<typeof nodeReplica>>;

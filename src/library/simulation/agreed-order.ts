@@ -28,6 +28,8 @@ export class AgreedOrder {
   readonly forwarded = new Set<string>();
   /** The value of each request that a caller has sent. */
   readonly sentValues = new Map<RequestId, string>();
+  /** The dry runs that masters have made, each as the hash of a state, a space and a command. */
+  readonly #dryRuns = new Set<string>();
   /** The result of each request that has taken effect. */
   readonly #results = new Map<RequestId, unknown>();
   /** The number of each caller's latest request that has taken effect. */
@@ -57,6 +59,11 @@ export class AgreedOrder {
     return this.#holders[instanceNumber] ?? null;
   }
 
+  /** Records that a master has tried the command with this JSON on this state. */
+  noteDryRun(state: unknown, json: string): void {
+    this.#dryRuns.add(`${hashOf(state)} ${json}`);
+  }
+
   /** Applies a link, if it is the next one. Returns what is wrong with it, or null. */
   applyChosen({ instanceNumber, value }: EventOf<'chosen'>): string | null {
     if (instanceNumber !== this.openInstance) return null;
@@ -73,6 +80,9 @@ export class AgreedOrder {
       this.#latestNumbers.set(client, number);
       this.#results.set(link.request, undefined);
       if (json === undefined) continue; // a read
+      if (!this.#dryRuns.has(`${hashOf(state)} ${json}`)) {
+        return `the command ${json} was chosen without a dry run on its state`;
+      }
       const command = freezeJson(JSON.parse(json), 'command').value;
       const output = this.#machine.applyNext(state, command);
       if (output.state !== state) revision = instanceNumber;

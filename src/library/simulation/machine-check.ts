@@ -5,11 +5,15 @@
  * at any node, in a replay, and whatever the clock and `Math.random` say. Those two are fakes that
  * follow the seed, so a failure does not depend on the real time. Calling them is no failure in
  * itself, because a correct `apply` may time its work or pick a random pivot.
+ *
+ * Each step also gets a master's dry run, so a command that real nodes would reject fails here too.
  */
 
 import { isPositiveInteger } from '../../fields.ts';
 import { Random } from '../../simulator/world/random.ts';
 import { NodeError } from '../layers/api.ts';
+import { dryRun } from '../layers/dry-run.ts';
+import { type Fakes, withFakeGlobals } from '../layers/fake-globals.ts';
 import { type FrozenJson, freezeJson } from '../layers/frozen-json.ts';
 import { findObjectAtTwoPlaces } from '../layers/json-losses.ts';
 import { JsonMachine } from '../layers/json-machine.ts';
@@ -20,7 +24,6 @@ import {
   messageOf,
 } from '../layers/machine-definition.ts';
 import { DirectCalls, isEquivalent } from './direct-calls.ts';
-import { type Fakes, withFakeGlobals } from './fake-globals.ts';
 
 /** What the fake clock shows when a run begins: January 1, 2030. */
 const START_MS = 1_893_456_000_000;
@@ -35,7 +38,7 @@ const JUMP_EXPONENTS = [4, 11] as const;
 const TRIALS = 40;
 /** How many characters of a command, state or result an error message shows. */
 const MAX_QUOTED_LENGTH = 300;
-/** This class looks for a mutation itself, once for each step. The nodes need not do it again. */
+/** Without the mark, the master proposes the very text that was requested, as the checker expects. */
 const CHECKS_MUTATION = false;
 
 /** The user's options that are functions, and the machine's `initial` as the user wrote it. */
@@ -73,6 +76,8 @@ export class MachineCheck {
   readonly #steps = new Map<string, Step & { readonly output: Output }>();
   /** The fakes that `apply` has called in the current step. */
   readonly #calledFakes = new Set<string>();
+  /** Whether `apply` changes its arguments if they are not frozen, and copies them if they are. */
+  #needsFrozenArguments = false;
   /** The simulated time of the latest command. */
   #nowMs = START_MS;
   /** The sum of the jumps so far. `command` and `invariant` see it added to the time. */
@@ -86,6 +91,7 @@ export class MachineCheck {
     this.#jumpRandom = new Random(seed, 'jumps');
     this.#jumpRate = this.#jumpRandom.powerOfTen(...JUMP_RATE_EXPONENTS);
     this.#direct = new DirectCalls(input.initial);
+    if (definition.initialFault !== null) throw new Error(definition.initialFault);
     this.#checkInvariant(definition.initial.value, () => ({
       'initial state': definition.initial.value,
     }));
@@ -134,7 +140,7 @@ export class MachineCheck {
   /** Like `apply`, for each command of the agreed order in turn. Also calls `apply` directly. */
   applyNext(state: unknown, command: unknown): Output {
     const output = this.apply(state, command);
-    if (this.failure !== null) return output;
+    if (this.failure !== null || this.#needsFrozenArguments) return output;
     const { apply, version } = this.#definition;
     const args = this.#direct.argumentsFor(state, command);
     const facts = { state, command };
@@ -165,6 +171,7 @@ export class MachineCheck {
     for (let trial = 0; trial < TRIALS && this.#calledFakes.size > 0; trial += 1) {
       this.#repeat(step, output);
     }
+    this.#dryRun(step, (why) => explain(`machine.apply failed: ${why}`, factsOf(step)));
     this.#checkInvariant(output.state, () => ({ ...factsOf(step), 'new state': output.state }));
     return output;
   }
@@ -177,7 +184,22 @@ export class MachineCheck {
     if (JSON.stringify(copies) === text) return output;
     const argument = isSameJson(copies[1], step.command) ? 'state' : 'command';
     const advice = 'Leave the arguments as they are, and return a changed copy.';
-    throw new Error(explain(`machine.apply mutates its ${argument}`, factsOf(step), advice));
+    this.#dryRun(step, () =>
+      explain(`machine.apply mutates its ${argument}`, factsOf(step), advice),
+    );
+    this.#needsFrozenArguments = true;
+    return output;
+  }
+
+  /** Throws an error with the text from `describe` if a master would reject the step. */
+  #dryRun({ state, command }: Step, describe: (why: string) => string): void {
+    const definition = this.#definition;
+    const run = () => dryRun(definition, state.value, command, definition.version);
+    try {
+      withFakeGlobals(this.#erraticFakes(), run);
+    } catch (cause) {
+      throw new Error(describe(messageOf(cause)), { cause });
+    }
   }
 
   /** Evaluates a step again, and returns its output. Throws if that differs from `first`. */
@@ -186,7 +208,7 @@ export class MachineCheck {
     const part = findDifference(first, later);
     if (part === undefined) return later;
     const facts = { ...factsOf(step), [nameOf(part)]: first[part], 'and then': later[part] };
-    const twoPlaces = findObjectAtTwoPlaces(step.state.value, 'state');
+    const twoPlaces = findObjectAtTwoPlaces(step.state.value, 'state', () => false);
     const isRepeatable = () =>
       findDifference(first, this.#evaluateOnCopies(step)) === undefined &&
       findDifference(later, this.#evaluate(step)) === undefined;

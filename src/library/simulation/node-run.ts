@@ -22,7 +22,7 @@ import { nodeReplica } from '../layers/replica.ts';
 import { type BacklogPolicy, keepChanges, keepLatest, Subscribers } from '../layers/subscribers.ts';
 import { AgreedOrder } from './agreed-order.ts';
 import { Caller } from './callers.ts';
-import { MachineCheck, type UserInput } from './machine-check.ts';
+import { MachineCheck, type Output, type UserInput } from './machine-check.ts';
 import { SubscriberCheck } from './subscriber-check.ts';
 
 /** The number of founders. */
@@ -150,6 +150,13 @@ function simulatedNode(
       const list = new Subscribers(this.#listenerQueue, policy, (error) => report(`${error}`));
       list.add(listener);
       return list;
+    }
+
+    /** `MachineCheck` ends the run at a command that a master would reject. */
+    protected override dryRun(state: unknown, json: string, version: number): unknown {
+      order.noteDryRun(state, json);
+      const command = freezeJson(JSON.parse(json), 'command').value;
+      return (definition.apply(state, command, version) as Output).state;
     }
 
     protected override get hasSubscribers(): boolean {

@@ -4,7 +4,7 @@
  */
 import { Console } from 'node:console';
 import { Writable } from 'node:stream';
-import { installFakeGlobals } from '../../library/simulation/fake-globals.ts';
+import { installFakeGlobals } from '../../library/layers/fake-globals.ts';
 
 /** Fake inputs, which reveal whether a result of the user's code depends on randomness or time. */
 export interface FakeInputs {

@@ -1,4 +1,4 @@
-/** Tests that a mutation by `apply` fails its command, also outside strict mode. */
+/** Tests the check for mutation in stored commands that have had no dry run, and on a node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { JsonMachine } from '../../../src/library/layers/json-machine.ts';

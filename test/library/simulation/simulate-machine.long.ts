@@ -24,7 +24,7 @@ test('nodes answer correctly while the members change', () => {
 test('simulateMachine passes losses that change no answer, and a reused command', () => {
   const command = { job: { id: 0 }, note: undefined };
   const apply = (state: { n: number; owner?: string }, { job }: typeof command) => ({
-    state: { owner: job.id % 2 ? 'plum' : undefined, ...state, n: -0 * job.id, job, last: job },
+    state: { owner: job.id % 2 ? 'plum' : undefined, ...state, n: -0 * job.id, job },
     result: { why: undefined, id: job.id },
   });
   const next = (below: (limit: number) => number) => {

@@ -96,7 +96,6 @@ test('simulateMachine finds an answer that differs from that of a direct call', 
   const observers: [create: () => unknown, observe: (value: never) => unknown][] = [
     [() => ({ owner: undefined }), (seat: object) => 'owner' in seat],
     [() => -0, (n: number) => 1 / n > 0],
-    [() => Object.create(null), (words: object) => 'constructor' in words],
     [() => ({ [Symbol.iterator]: 1 }), (value: object) => Symbol.iterator in value],
     [() => Object.assign([], { n: 1 }), (list: object) => 'n' in list],
     [() => Array(2).fill({}), ([a, b]: object[]) => a === b],
@@ -112,6 +111,31 @@ test('simulateMachine finds an answer that differs from that of a direct call', 
     const inCommand = (state: unknown, command: never) => ({ state, result: observe(command) });
     assert.throws(() => simulate(inCommand, { command: create }), expected, `${observe}`);
   }
+});
+
+test('simulateMachine fails what a master would reject, although no answer depends on it', () => {
+  const storing = (create: () => unknown) => () => () => ({ state: create(), result: null });
+  assertFailsRepeatably(
+    storing(() => Array(2).fill([1])),
+    'state.0, which is also state.1',
+  );
+  assertFailsRepeatably(
+    storing(() => Object.create(null)),
+    'state has no ordinary prototype',
+  );
+  const machine = { initial: Array(2).fill([1]), apply: () => ({ state: [], result: null }) };
+  assert.throws(() => simulateMachine(machine, { command: () => 1 }), /machine\.initial\.0, which/);
+});
+
+longTest('simulateMachine passes an apply that copies what is frozen, and keeps initial', () => {
+  const apply = (state: { n: number }, by: number) => {
+    const next = Object.isFrozen(state) ? { ...state } : state;
+    next.n += by;
+    return { state: next, result: next.n };
+  };
+  const machine = { initial: { n: 0 }, apply };
+  assert.ok(simulateMachine(machine, { command: () => 1, runs: 1 }).commands > 2);
+  assert.deepEqual(machine.initial, { n: 0 });
 });
 
 test('simulateMachine lets minutes and days pass for command', () => {

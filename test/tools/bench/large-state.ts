@@ -1,5 +1,7 @@
-/** Times what a node does for one command, with and without the check for mutation. */
+/** Measures the CPU time of one command at a follower, and at the master with its dry run. */
 
+import { dryRun } from '../../../src/library/layers/dry-run.ts';
+import { freezeJson } from '../../../src/library/layers/frozen-json.ts';
 import { JsonMachine } from '../../../src/library/layers/json-machine.ts';
 import { defineMachine, encodeCommand } from '../../../src/library/layers/machine-definition.ts';
 import { MachineWarnings } from '../../../src/library/node-machine-warnings.ts';
@@ -30,18 +32,21 @@ for (const [name, options, commands] of [
     100_000,
   ],
   ['100,000 entries in buckets', { ...table, initial: buckets }, 2_000],
-  ['the same, with structuredClone(command)', cloning, 20],
+  ['the same, with structuredClone(command)', cloning, 2_000],
   ['100,000 entries in one object', flat, 10],
 ] as const) {
-  const [unchecked, checked] = [false, true].map((checksMutation) => {
+  const [follower, master] = [false, true].map((isMaster) => {
     const warnings = new MachineWarnings(console.warn);
+    const definition = defineMachine(options);
     const machine = new JsonMachine({
-      ...defineMachine(options),
+      ...definition,
       onApplied: (step) => warnings.checkStep(step),
     });
     const applyAll = () => {
       for (let index = 1; index <= commands; index += 1) {
-        machine.apply(encodeCommand([`key${index % 10}`, index], 1, checksMutation), index);
+        const command = [`key${index % 10}`, index];
+        if (isMaster) dryRun(definition, machine.state, freezeJson(command, 'command').value, 1);
+        machine.apply(encodeCommand(command, 1, false), index);
       }
     };
     applyAll(); // warms up
@@ -50,7 +55,5 @@ for (const [name, options, commands] of [
     const { user, system } = process.cpuUsage(before);
     return ((user + system) / 1_000 / commands).toPrecision(2);
   });
-  console.log(
-    `${name}: ${Number(checked)} ms of CPU time, ${Number(unchecked)} ms without the check`,
-  );
+  console.log(`${name}: ${Number(master)} ms at the master, ${Number(follower)} ms at a follower`);
 }
