@@ -30,7 +30,7 @@ const HIGH: Extreme = { nowMs: Date.UTC(2222, 6, 28, 13, 37, 59, 999), random: 1
 const MAX_FAKE_RANDOMS = 100;
 /** How many more calls must agree with the first, before a difference is blamed on the proxies. */
 const CONFIRMATIONS = 8;
-/** Ends a pause if a test has stopped the clock. So many reads take several milliseconds. */
+/** Ends a pause if a test has stopped the clock. This many reads take several milliseconds. */
 const MAX_CLOCK_READS = 200_000;
 
 /** What a call of `apply` has returned; null if it has thrown. */

@@ -5,6 +5,8 @@ import { test } from 'node:test';
 import type { Machine } from '../../../src/library/exports/index.ts';
 import { JsonMachine } from '../../../src/library/layers/json-machine.ts';
 import { defineMachine, encodeCommand } from '../../../src/library/layers/machine-definition.ts';
+import { Screening } from '../../../src/library/layers/screening.ts';
+import { formatGroup, writeIdOf } from '../../../src/store/groups.ts';
 import { assertFails, COUNTER, PATIENT, prepareNodes } from '../../support/nodes.ts';
 
 /** Gives a random id to a `random` order, and to any order that follows `trap`. */
@@ -44,6 +46,38 @@ test('a command is judged on the state that the earlier ones in its link leave',
     node.propose(order, PATIENT).catch(({ code }) => code),
   );
   assert.deepEqual(await Promise.all(calls), ['plum', 'APPLY_FAILED', 'trap', 'APPLY_FAILED']);
+});
+
+test('Screening judges a batch without the writes that will not take effect', () => {
+  const [group, duplicate] = ['0123456789abc000-1-1', 'aaaaaaaaaaaaaaaa-1-1'];
+  const batchOf = (mark: string) => [
+    { id: 'A-1', request: group, update: formatGroup([`1${mark} "trap"`, `1${mark} "plum"`]) },
+    { id: 'A-2', request: writeIdOf(group, 0), update: `1${mark} "trap"` },
+    { id: 'A-3', request: duplicate, update: '1! "trap"' },
+    { id: 'A-4', request: 'bbbbbbbbbbbbbbbb-1-1', update: `1${mark} "pear"` },
+  ];
+  const machine = {
+    initial: '',
+    apply: (last: string, order: string) => ({
+      state: order,
+      result: last === 'trap' && order === 'pear' ? randomUUID() : null,
+    }),
+  };
+  class Master {
+    environment = { clock: { now: () => 0 }, messenger: {} };
+    machineState = '';
+    proposed: unknown;
+    takesEffect = ({ request = '' }) => request !== duplicate;
+    nextLink() {
+      return { id: 'A-5', batch: batchOf('!') };
+    }
+    lead() {
+      this.proposed = this.nextLink();
+    }
+  }
+  const master = new (Screening(Master as never, defineMachine(machine)) as typeof Master)();
+  master.lead();
+  assert.deepEqual(master.proposed, { id: 'A-5', batch: batchOf('') });
 });
 
 test('a burst of commands fails at every node, although the reasons fit in no link', async (t) => {
