@@ -90,12 +90,12 @@ test('one Ctrl-C stops npm run server cleanly', { skip }, async (t) => {
 test('`npm run client` fails if a flag comes before npm’s -- separator', { skip }, async (t) => {
   // Only this package's own scripts get the hint, so it runs in the project itself.
   const { clusterFile } = await prepareCluster(t);
-  const args = ['A', 'hello', '--wait', '--', '--cluster', clusterFile];
+  const args = ['A', 'hello', '--watch', '--', '--cluster', clusterFile];
   const client = npm(t, PROJECT, 'run', 'client', ...args);
   const { code, output } = await client.ended;
   assert.notEqual(code, 0);
   // From version 12 on, npm refuses the flag itself.
-  assert.match(output, /npm kept --wait for itself; .* run client -- ARGUMENTS`\n|EUNKNOWNCONFIG/);
+  assert.match(output, /npm kept --watch for itself; .* run client -- ARGUMENTS`\n|EUNKNOWNCONFIG/);
 });
 
 test('the help of every program has a description and an example', async () => {

@@ -33,7 +33,7 @@ test('A client that talks to a cluster with a master', async (t) => {
 
   await t.test('is redirected to the master by the other servers', async () => {
     const answered = new RegExp(`, answered by ${master.uid}\n$`);
-    const exits = [client(other, 'hello', '--wait'), client(other, '--read')];
+    const exits = [client(other, 'hello'), client(other, '--read')];
     for (const exit of await Promise.all(exits)) assertPrints(exit, answered);
     const refusals = cluster.server(other).events.filter((event) => {
       return event.event === 'reply' && event.message.type === 'refused';
@@ -64,7 +64,7 @@ suite('A client that times out', () => {
   test('reports unknown outcomes and unsent values if no server is up', async (t) => {
     const cluster = await prepareCluster(t);
     for (const [args, pattern] of [
-      [['hello', '--wait'], /no server has answered within 100 ms: the request was not sent/],
+      [['hello'], /no server has answered within 100 ms: the request was not sent/],
       [['--read'], /after 100 ms the value is unknown/],
       [['--status'], /server A has not answered within 100 ms/],
     ] as const) {
@@ -77,7 +77,7 @@ suite('A client that times out', () => {
     await Promise.all(['A', 'C'].map((uid) => cluster.server(uid).kill()));
     const noQuorumPattern = /\(only B answers, but a quorum is 2 of 3 servers\); check .*UDP\n$/;
     for (const args of [
-      ['B', 'hello', '--wait'],
+      ['B', 'hello'],
       ['--any', '--read'],
     ]) {
       assertFails(await runClient(cluster, ...args, '--timeout', '2000'), 1, noQuorumPattern);
@@ -94,7 +94,7 @@ suite('A client that talks to mock servers', () => {
 
   test('sends the next value to the server that answered last', async (t) => {
     const { client, heard } = await fakeServers(t, answers);
-    const exit = await client(['A', '--wait'], 'one\n\ntwo\nthree\n');
+    const exit = await client(['A'], 'one\n\ntwo\nthree\n');
     assert.deepEqual(exit, { code: 0, signal: null, stdout: chosenLine.repeat(3), stderr: '' });
     const requests = heard.flatMap(([uid, message]) =>
       message.type === 'request' ? [uid + message.value] : [],
@@ -105,7 +105,7 @@ suite('A client that talks to mock servers', () => {
 
   test('ignores replies from an address that is not in the cluster file', async (t) => {
     const { client } = await fakeServers(t, answers);
-    const { code, stdout, stderr } = await client(['B', 'hello', '--wait', '-v'], '');
+    const { code, stdout, stderr } = await client(['B', 'hello', '-v'], '');
     assert.deepEqual([code, stdout], [0, chosenLine]);
     assert.match(stderr, /^ignored: 127\.0\.0\.1:[0-9]+ is not the address of a server\n/);
     assert.match(stderr, /\nignored 2 datagrams in all\n$/);
@@ -122,7 +122,7 @@ suite('A client that talks to mock servers', () => {
       ...answers,
       request: ({ requestId }) => ({ ...finalRefusal, requestId }),
     });
-    const exit = await client(['B', 'HELLO', '--wait', '--timeout', '600000'], '');
+    const exit = await client(['B', 'HELLO', '--timeout', '600000'], '');
     assertFails(exit, 1, /^error: refused permanently: B says: no need to shout\n$/);
   });
 

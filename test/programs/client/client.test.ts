@@ -51,14 +51,7 @@ test('A client writes and reads a long value although large datagrams are droppe
   const relayClusterFile = join(cluster.directory, 'behind.json');
   writeFileSync(relayClusterFile, JSON.stringify({ A: `${LOOPBACK}:${relay.address().port}` }));
   const value = 'x'.repeat(20_000);
-  const set = await run(
-    'client.ts',
-    '--cluster',
-    relayClusterFile,
-    'A',
-    `set long ${value}`,
-    '--wait',
-  );
+  const set = await run('client.ts', '--cluster', relayClusterFile, 'A', `set long ${value}`);
   assertPrints(set, /^"ok", chosen in instance 1, answered by A\n$/);
   const read = await run('client.ts', '--cluster', relayClusterFile, 'A', '--read', 'get long');
   assertPrints(read, /^"x{20000}", answered by A\n$/);
@@ -105,7 +98,7 @@ test('A client that talks to a cluster without a master', async (t) => {
 
   await t.test('picks a server itself', async () => {
     const answered = /^chosen in instance [0-9]+, answered by [ABC]\n$/;
-    assertPrints(await client('--any', 'any', '--wait'), answered);
+    assertPrints(await client('--any', 'any'), answered);
   });
 
   await t.test('escapes control characters in a value', async () => {
@@ -127,7 +120,7 @@ test('A client that talks to a cluster without a master', async (t) => {
 
   await t.test('asks the next server when one is down', async () => {
     await cluster.server('B').kill();
-    assertPrints(await client('B', 'without B', '--wait'), /^chosen in .*, answered by [AC]\n$/);
+    assertPrints(await client('B', 'without B'), /^chosen in .*, answered by [AC]\n$/);
     await cluster.server('B').start();
   });
 });
@@ -240,7 +233,7 @@ suite('The command line of the client', () => {
   test('is rejected with advice if arguments are missing, misplaced or in conflict', () => {
     const invalidCases: [string[], RegExp][] = [
       [['A'], /there is no value/],
-      [['A', '--wait'], /there is no value/],
+      [['A'], /there is no value/],
       [['A', 'x', '--local'], /--local requires --read/],
       [['A', 'x', '--no-wait', '--json'], /--no-wait expects no answer/],
       [['A', 'x', '--no-wait', '--timeout', '5'], /--no-wait expects no answer/],
@@ -260,8 +253,8 @@ suite('The command line of the client', () => {
       [['A', 'hello', 'wait'], /too many arguments: "wait"/],
       [['hello', 'b'], /name a server first/],
       [['status'], /name a server first/],
-      [['A', '--foo', '--wait'], /unknown option '--foo'/],
-      [['A', '--', '--foo', '--wait'], /too many arguments: "--wait"/],
+      [['A', '--foo'], /unknown option '--foo'/],
+      [['A', '--', '--foo', '--json'], /too many arguments: "--json"/],
       [['A', '-param'], /unknown option '-param': if this is the value, put it last, after --;/],
       [['A', '--raed'], /unknown option '--raed' \(Did you mean --read\?\); see --help$/],
       [['A', '--hold', 'x', '--fro', '5', '--', 'ls', '-l'], /unknown option '--fro'/],
@@ -270,7 +263,7 @@ suite('The command line of the client', () => {
       [['A', '--transfer', 'B', '--read'], /--transfer cannot be combined with --read/],
       [['A', 'x', '--transfer', 'B'], /a value cannot be combined with another action/],
       [['X02', '--read'], /a server name must be like D or D2, not "X02"/],
-      [['A', '--wait', 'x'.repeat(MAX_VALUE_BYTES)], /the limit is 32768 bytes/],
+      [['A', 'x'.repeat(MAX_VALUE_BYTES)], /the limit is 32768 bytes/],
     ];
     for (const [args, pattern] of invalidCases) {
       assert.throws(
@@ -287,7 +280,7 @@ suite('The command line of the client', () => {
       [['A'], 'keys', { kind: 'prompt' }],
       [['A'], 'lines', lines],
       [['A', '-'], 'keys', lines],
-      [['--any', '-', '--wait'], 'keys', lines],
+      [['--any', '-'], 'keys', lines],
       [['A', 'x', '--no-wait'], 'keys', { kind: 'fire', to: 'A', value: 'x' }],
       [['A', '-5'], 'keys', { kind: 'set', value: '-5' }],
       [['A', '--', '--foo'], 'keys', { kind: 'set', value: '--foo' }],

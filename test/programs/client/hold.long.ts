@@ -33,6 +33,6 @@ test('--hold kills its command if the lock expired during a client pause', async
   first.signal('SIGCONT');
   assert.deepEqual([(await first.end()).code, first.stdout], [124, 'began\n']);
   const clusterFile = ['--cluster', cluster.clusterFile];
-  const { stderr } = await run('client.ts', 'A', `unlock job ${token}`, '--wait', ...clusterFile);
+  const { stderr } = await run('client.ts', 'A', `unlock job ${token}`, ...clusterFile);
   assert.equal(stderr, '');
 });

@@ -340,11 +340,11 @@ test('--hold sends no lock command to a server without a store', async () => {
 
 test('the client parses the options of --hold, and rejects invalid ones', () => {
   const parseTask = (...args: string[]) => readClientOptions(args, 'keys').task;
-  assert.deepEqual(parseTask('A', '--hold', 'job', '--', 'echo', '--', '--wait'), {
+  assert.deepEqual(parseTask('A', '--hold', 'job', '--', 'echo', '--'), {
     kind: 'hold',
     name: 'job',
     forMs: 30_000,
-    command: ['echo', '--', '--wait'],
+    command: ['echo', '--'],
   });
   assert.deepEqual(parseTask('--any', '--hold=job', '--for', '2000', '--', 'true'), {
     kind: 'hold',

@@ -27,7 +27,7 @@ test('every action without an answer names the addresses, their origin, the key 
 }, async (t) => {
   const cluster = await prepareCluster(t);
   const timed = [
-    'x --wait',
+    'x',
     '--read',
     '--read --local',
     '--status',
@@ -40,7 +40,7 @@ test('every action without an answer names the addresses, their origin, the key 
     ...timed.map((action) => `A ${action} --timeout 100`),
     ...['--any x', '--any --members', 'D --read', 'A --hold job --timeout 100 -- true'],
     // These keep waiting.
-    ...['A x --wait --timeout 3600000', '--watch', 'A --on-change k', 'A --hold job -- true'],
+    ...['A x --timeout 3600000', '--watch', 'A --on-change k', 'A --hold job -- true'],
   ];
   const hint = new RegExp(
     `:${cluster.server('A').port}\\b.*from the cluster file.*--key-file.*UDP`,
