@@ -9,8 +9,8 @@
  */
 import type { Link } from './chain.ts';
 import type { Uid } from './composable-paxos.ts';
+import type { ReplicaEvent } from './events/replica-events.ts';
 import type { PeerMessage, Reply } from './messages.ts';
-import type { ReplicaEvent } from './replica-events.ts';
 import type { ServerState } from './state.ts';
 
 /** A pending timer. Cancelling it twice is harmless. */

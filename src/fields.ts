@@ -106,7 +106,7 @@ const isNull = withExpectedText('null', (value: unknown): value is null => value
 
 /** An update has one validator, whether or not it has a `request`. */
 type Links = { update: UpdateLink } & Omit<OtherLinks, 'request'>;
-/** The validator for each kind of link. See also `LINK_KINDS` in `other-links.ts`. */
+/** The validator for each kind of link. See also `LINK_KINDS` in `chain.ts`. */
 export const LINK_VALIDATORS: { [Name in keyof Links]?: Shape<Links[Name]> } = {
   update: isEither(
     isObjectOf({ update: isValue, id: isLinkId }),

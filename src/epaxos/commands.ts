@@ -22,9 +22,9 @@
 import { type ClientLink, isUpdate, type Link, type LinkId, type RequestId } from '../chain.ts';
 import type { Drop, Refusal } from '../contracts.ts';
 import type { Timer } from '../environment.ts';
+import { bytesOf, checkQueueMemory, MAX_WAITING } from '../helpers/waiting-links.ts';
 import type { Constructor, ReplicatedValue } from '../replicated-value.ts';
 import { unbatchLink } from '../store/messages/links.ts';
-import { bytesOf, checkQueueMemory, MAX_WAITING } from '../waiting-links.ts';
 import type { Compaction } from './compaction.ts';
 import { EPAXOS_EVENT } from './events.ts';
 import { conflictKeysOf, createBarrier } from './interference.ts';

@@ -15,9 +15,9 @@
  */
 
 import { EMPTY_CHAIN } from '../chain.ts';
-import { checkKeeps } from '../checked-storage.ts';
 import type { Timer } from '../environment.ts';
 import { isCount, MAX_NUMBER } from '../fields.ts';
+import { checkKeeps } from '../helpers/checked-storage.ts';
 import type { Constructor } from '../replicated-value.ts';
 import {
   combineDigests,

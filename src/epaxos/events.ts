@@ -1,6 +1,7 @@
 /** The trace events of EPaxos, as a table of field validators (see `replica-events.ts`). */
 
 import type { Uid } from '../composable-paxos.ts';
+import { type EventsOf, isText, REPLICA_EVENTS } from '../events/replica-events.ts';
 import {
   isCount,
   isLargePositiveInteger,
@@ -9,7 +10,6 @@ import {
   isRequestId,
 } from '../fields.ts';
 import type { Promised } from '../messages.ts';
-import { type EventsOf, isText, REPLICA_EVENTS } from '../replica-events.ts';
 import {
   isBoolean,
   isListOf,
@@ -129,7 +129,7 @@ export const EXTENDED_EVENT_SCHEMAS = {
 
 type EventsByName = EventsOf<typeof LEADERLESS_EVENT_SCHEMAS>;
 type ExtendedEvents = EventsOf<typeof EXTENDED_EVENT_SCHEMAS>;
-declare module '../replica-events.ts' {
+declare module '../events/replica-events.ts' {
   interface ReplicaEvents extends EventsByName {
     readonly count: ExtendedEvents['count'];
     readonly lead: ExtendedEvents['lead'];

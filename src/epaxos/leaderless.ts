@@ -23,6 +23,7 @@
 
 import type { Link } from '../chain.ts';
 import { type ProposalId, RESERVED_NUMBER, type Uid } from '../composable-paxos.ts';
+import type { ReplicaEvent } from '../events/replica-events.ts';
 import type {
   Accept,
   Accepted,
@@ -32,7 +33,6 @@ import type {
   PrepareOrAccept,
   Promised,
 } from '../messages.ts';
-import type { ReplicaEvent } from '../replica-events.ts';
 import type { FailedField } from '../store/messages/messages.ts';
 import { IMPLAUSIBLE_PREFIX } from '../validation/plausibility.ts';
 import { EPAXOS_EVENT, reportOf, type SlowPathReason } from './events.ts';

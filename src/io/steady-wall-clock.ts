@@ -1,4 +1,4 @@
-import type { TimeSource } from '../suspend-aware-clock.ts';
+import type { TimeSource } from '../helpers/suspend-aware-clock.ts';
 
 /** The wall clock ticks in whole milliseconds. */
 const TICK_MS = 1;

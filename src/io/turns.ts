@@ -6,7 +6,7 @@
 import { performance } from 'node:perf_hooks';
 import type { Uid } from '../composable-paxos.ts';
 import type { Timer } from '../environment.ts';
-import type { ReplicaEvent } from '../replica-events.ts';
+import type { ReplicaEvent } from '../events/replica-events.ts';
 import type { EnvironmentEvent, TraceEvent } from '../trace/environment-events.ts';
 import { Alarm } from './alarm.ts';
 import { describeError } from './cli/failure.ts';

@@ -4,11 +4,11 @@
  * only a layer can make such a link. `CheckedStorage` checks the rest of a state.
  */
 import type { Link } from '../chain.ts';
-import { layerError } from '../checked-storage.ts';
 import type { Uid } from '../composable-paxos.ts';
+import type { ReplicaEvent } from '../events/replica-events.ts';
 import { isLink, isValue } from '../fields.ts';
+import { layerError } from '../helpers/checked-storage.ts';
 import type { PeerMessage } from '../messages.ts';
-import type { ReplicaEvent } from '../replica-events.ts';
 import type { ServerState } from '../state.ts';
 import { type Check, describeMismatch, type KnownServers } from '../validation/mismatch.ts';
 

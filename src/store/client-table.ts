@@ -21,7 +21,7 @@ import {
   type RequestStatus,
   requestStatusFromLatest,
 } from '../chain.ts';
-import { FNV_OFFSET, mixText } from '../digest.ts';
+import { FNV_OFFSET, mixText } from '../helpers/digest.ts';
 import { detachString } from './machine/memory.ts';
 import { IncrementalDigest, MAX_ANSWER_LENGTH } from './machine/state-machine.ts';
 

@@ -14,8 +14,8 @@
 
 import type { ChainState, Link } from '../chain.ts';
 import { compareProposalIds, quorumOf, type Uid, UNTOUCHED } from '../composable-paxos.ts';
-import { digestOf } from '../digest.ts';
 import type { Environment } from '../environment.ts';
+import { digestOf } from '../helpers/digest.ts';
 import { newNameFor } from '../layers/lost-disk/new-name.ts';
 import type { Constructor } from '../replicated-value.ts';
 import type { ServerState } from '../state.ts';

@@ -5,9 +5,6 @@
 
 import type { Uid } from '../composable-paxos.ts';
 import { schemaOf, validateMessage } from '../datagrams.ts';
-import { digestOf } from '../digest.ts';
-import { isCount, isDigest, isLargePositiveInteger, isProposalId } from '../fields.ts';
-import { MESSAGE_SCHEMAS, type Message, type PeerMessage, type Reply } from '../messages.ts';
 import {
   ACCEPTOR_FIELDS,
   type EventsOf,
@@ -15,7 +12,10 @@ import {
   isUids,
   type ReplicaEvent,
   START_FIELDS,
-} from '../replica-events.ts';
+} from '../events/replica-events.ts';
+import { isCount, isDigest, isLargePositiveInteger, isProposalId } from '../fields.ts';
+import { digestOf } from '../helpers/digest.ts';
+import { MESSAGE_SCHEMAS, type Message, type PeerMessage, type Reply } from '../messages.ts';
 import type { ServerState } from '../state.ts';
 import { withDescription, withExpectedText } from '../validation/mismatch.ts';
 import {

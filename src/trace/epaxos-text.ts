@@ -17,8 +17,8 @@ import {
 } from '../epaxos/events.ts';
 import { type EpaxosLink, isBarrier, isEpaxosLink } from '../epaxos/links.ts';
 import { addedDependencies } from '../epaxos/messages.ts';
+import { isReason } from '../events/reasons.ts';
 import type { Message, PeerMessage, Reply } from '../messages.ts';
-import { isReason } from '../reasons.ts';
 import type { EventOf, TraceEvent } from './environment-events.ts';
 import { explainAnswer } from './store-text.ts';
 import { formatId, type LineText, type StyledText, TEXT_PROVIDERS } from './text-providers.ts';

@@ -1,5 +1,5 @@
 /** Derives from a server's lease events until when that server is master. */
-import type { ReplicaEvents } from '../replica-events.ts';
+import type { ReplicaEvents } from '../events/replica-events.ts';
 
 type LeaseEvent = ReplicaEvents['lease'] & { readonly at: number };
 

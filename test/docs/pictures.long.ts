@@ -62,7 +62,7 @@ function plainLayers(): { readonly name: string; readonly prototype: object }[] 
   const layers = [];
   let layer = Object.getPrototypeOf(PlainReplica);
   while (layer !== Object.getPrototypeOf(ReplicatedValue)) {
-    if (!Object.hasOwn(layer, 'isPart')) layers.push(layer);
+    layers.push(layer);
     layer = Object.getPrototypeOf(layer);
   }
   return layers;

@@ -51,7 +51,6 @@ function firstLinkOf(text: string, page: string): string | null {
 for (const [label, route] of [
   ['One hour', 'One-hour'],
   ['I know Raft', 'Raft'],
-  ['I teach', 'Teaching'],
 ]) {
   test(`the route "${label}" leads from the README through each stop to its end`, () => {
     let page = 'README.adoc';

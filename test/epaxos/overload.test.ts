@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { RecoveryWindow } from '../../src/epaxos/recovery-window.ts';
 import { LeaderlessReplica } from '../../src/epaxos/replicas.ts';
+import { MAX_WAITING } from '../../src/helpers/waiting-links.ts';
 import { REQUEST_EXPIRY_MS } from '../../src/layers/clients/requests.ts';
 import type { PeerMessage } from '../../src/messages.ts';
-import { MAX_WAITING } from '../../src/waiting-links.ts';
 import { Cluster } from '../support/leaderless-cluster.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 

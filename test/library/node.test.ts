@@ -262,7 +262,7 @@ test('a node takes no command from the command-line client', async (t) => {
     cluster: { A: `127.0.0.1:${cluster.server('A').port}` },
   });
   await client(cluster, 'A', '1 5', '--no-wait');
-  const { code, stderr } = await client(cluster, 'A', '1 5', '--wait');
+  const { code, stderr } = await client(cluster, 'A', '1 5');
   assert.notEqual(code, 0);
   assert.match(stderr, /only from its own program/);
   assert.equal(await node.read(PATIENT), 0);

@@ -5,6 +5,8 @@ import * as defaults from '../../src/layers/default-replicas.ts';
 import { replicaFor } from '../../src/programs/server/replica-for.ts';
 import * as server from '../../src/simulator/world/replicas.ts';
 import { selectReplicaClass } from '../../src/store/replicas.ts';
+import { formatLayers } from '../../src/trace/event-text.ts';
+import { ReplicaHarness } from '../support/replica-harness.ts';
 
 /** Each class of `server.ts`, its copy, and the flags that select it. */
 const STACKS = [
@@ -39,9 +41,14 @@ test('the default replica classes have the layers of server.ts', () => {
   }
 });
 
-test('ClientAnswers composes MasterTransfer only in a stack with a master', () => {
+test("a replica's classes are its own name, the stack that its server prints, and Hooks", () => {
   for (const [Replica, , { isMaster }] of STACKS) {
-    assert.equal(classesOf(Replica).includes('MasterTransfer'), isMaster, Replica.name);
+    const harness = new ReplicaHarness(Replica, ['A']);
+    harness.replica.start();
+    const start = harness.decisions.find((event) => event.event === 'start') ?? assert.fail();
+    const printed = formatLayers(start.layers).match(/\w+/g) ?? [];
+    assert.deepEqual(classesOf(Replica), [Replica.name, ...printed, 'Hooks']);
+    assert.equal(classesOf(Replica).length, isMaster ? 11 : 8);
   }
 });
 

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import type { Uid } from '../../src/composable-paxos.ts';
+import { SuspendAwareClock } from '../../src/helpers/suspend-aware-clock.ts';
 import { BASIC_SERVER_BUGS } from '../../src/simulator/bugs/layers.ts';
 import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
 import { MasterReplica } from '../../src/simulator/world/replicas.ts';
 import { World } from '../../src/simulator/world/world.ts';
-import { SuspendAwareClock } from '../../src/suspend-aware-clock.ts';
 
 suite('SuspendAwareClock', () => {
   /** Builds a `SuspendAwareClock` on a monotonic and a wall clock that the test controls. */

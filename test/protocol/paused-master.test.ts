@@ -130,7 +130,7 @@ const OPERATIONS: Record<string, (run: Run, timeline: Timeline) => unknown> = {
     run.world.runUntil(electedAtMs + OPERATION_MS);
     return run.ask(master, { type: 'request', value: VALUE });
   },
-  'a value without --wait'({ world }, { master, electedAtMs }) {
+  'a value with --no-wait'({ world }, { master, electedAtMs }) {
     world.runUntil(electedAtMs + OPERATION_MS);
     world.submit(master, VALUE);
   },

@@ -1,7 +1,7 @@
 /** Tests how code recognises the reasons in events, including those of earlier releases. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isImplausibleReason, isLeaseOrVoteReason, isReason } from '../../src/reasons.ts';
+import { isImplausibleReason, isLeaseOrVoteReason, isReason } from '../../src/events/reasons.ts';
 
 test('isReason matches a whole reason with any details, and nothing else', () => {
   const reason = (uid: string, count: number) => `${uid} lags (by ${count}).`;

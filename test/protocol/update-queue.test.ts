@@ -1,9 +1,9 @@
 /** Tests what no story shows of `UpdateQueue`: its limits, and its shutdown order. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
+import { MAX_WAITING, MAX_WAITING_BYTES } from '../../src/helpers/waiting-links.ts';
 import { REQUEST_EXPIRY_MS } from '../../src/layers/clients/requests.ts';
 import { PlainReplica } from '../../src/simulator/world/replicas.ts';
-import { MAX_WAITING, MAX_WAITING_BYTES } from '../../src/waiting-links.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
 /** Gives the tests access to what only layers may call. */

@@ -1,11 +1,11 @@
 /** Tests quorum reads: which replies count, and what a server replies to another one's read. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
+import { MAX_WAITING } from '../../src/helpers/waiting-links.ts';
 import { REQUEST_EXPIRY_MS } from '../../src/layers/clients/requests.ts';
 import type { Reply } from '../../src/messages.ts';
 import { SmallStoreReplica } from '../../src/simulator/world/replicas.ts';
 import { stateAfterDiskLoss } from '../../src/state.ts';
-import { MAX_WAITING } from '../../src/waiting-links.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 
 const FIVE_UIDS = ['A', 'B', 'C', 'D', 'E'];

@@ -1,11 +1,11 @@
 /** Tests which round a master's read waits for, and when a master does not poll at all. */
 import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
+import { MAX_WAITING } from '../../src/helpers/waiting-links.ts';
 import { REQUEST_EXPIRY_MS } from '../../src/layers/clients/requests.ts';
 import { HOLDER_WINDOW_MS, RENEW_AFTER_MS } from '../../src/master-strategy.ts';
 import { SmallMasterStoreReplica } from '../../src/simulator/world/replicas.ts';
 import { REPEAT_POLL_AFTER_MS } from '../../src/store/read-rounds.ts';
-import { MAX_WAITING } from '../../src/waiting-links.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 import { readServerOptions } from '../support/server-options.ts';
 

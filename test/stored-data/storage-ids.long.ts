@@ -18,7 +18,7 @@ async function assertAllWrite(cluster: Cluster): Promise<void> {
   for (const round of [1, 2]) {
     await cluster.start();
     for (const uid of cluster.uids) {
-      const exit = await client(cluster, uid, `set ${uid} ${round}`, '--wait');
+      const exit = await client(cluster, uid, `set ${uid} ${round}`);
       assert.equal(exit.code, 0, exit.stderr);
     }
     await cluster.kill();
@@ -63,6 +63,6 @@ test('a placeholder that claims a state gives way to an id at the first save (1.
   mkdirSync(cluster.stateDirectory);
   writeFileSync(path, JSON.stringify(record));
   await cluster.start();
-  assert.equal((await client(cluster, 'A', 'first', '--wait')).code, 0);
+  assert.equal((await client(cluster, 'A', 'first')).code, 0);
   assert.notEqual(JSON.parse(readFileSync(path, 'utf8')).id, record.id);
 });

@@ -33,7 +33,7 @@ for (const [folder, uids, flags, { read, found, write }] of [
       const journal = readFileSync(join(cluster.stateDirectory, `${uid}.journal`), 'utf8');
       assert.ok(journal.startsWith('{"version":2,'), `${uid} has not converted its journal`);
     }
-    for (const uid of uids) await ask(uid, write, '--wait');
+    for (const uid of uids) await ask(uid, write);
     const isOwn = (name: string) => name.startsWith('A.') && !name.endsWith('.tmp');
     assert.equal(readdirSync(cluster.stateDirectory).filter(isOwn).length, 2);
   });

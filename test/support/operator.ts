@@ -188,7 +188,7 @@ export class Operator {
 
   /** Writes a value, from the machine of this server. */
   async write(uid: string, value: string): Promise<void> {
-    await this.#ask(uid, `"${this.isStore ? 'set color ' : ''}${value}" --wait`);
+    await this.#ask(uid, `"${this.isStore ? 'set color ' : ''}${value}"`);
     this.value = value;
   }
 

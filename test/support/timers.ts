@@ -7,6 +7,6 @@ export const SILENCE_MS = evaluateConstant('src/resolution-strategy.ts', 'SILENC
 export const FIRST_BACKOFF_MS = evaluateConstant('src/resolution-strategy.ts', 'FIRST_BACKOFF_MS');
 export const MAX_BACKOFF_MS = evaluateConstant('src/resolution-strategy.ts', 'MAX_BACKOFF_MS');
 export const MAX_ROUND_TRIP_MS = evaluateConstant(
-  'src/round-trip-estimate.ts',
+  'src/helpers/round-trip-estimate.ts',
   'MAX_ROUND_TRIP_MS',
 );

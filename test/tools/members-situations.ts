@@ -3,8 +3,8 @@
  */
 
 import type { Uid } from '../../src/composable-paxos.ts';
+import { isReason } from '../../src/events/reasons.ts';
 import type { RefusedReply } from '../../src/layers/clients/messages.ts';
-import { isReason } from '../../src/reasons.ts';
 import { isMembersLink, type Roster } from '../../src/store/messages/members-link.ts';
 import { STORE_REASON } from '../../src/store/messages/reasons.ts';
 import type { EventOf, TraceEvent } from '../../src/trace/events.ts';

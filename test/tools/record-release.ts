@@ -57,7 +57,7 @@ async function recordServers(name: string, flags: string[], values: string[]): P
   const changesMembers = flags.includes('--members');
   try {
     await cluster.start();
-    for (const value of values) await ask(cluster, value, '--wait');
+    for (const value of values) await ask(cluster, value);
     if (changesMembers) await ask(cluster, '--remove', 'C');
     for (const { uid, traceFile } of cluster.servers) {
       await cluster.server(uid).interrupt();

@@ -6,6 +6,7 @@
 import { performance } from 'node:perf_hooks';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Storage } from '../../environment.ts';
+import type { ReplicaEvent } from '../../events/replica-events.ts';
 import { LinkCheck } from '../../layers/link-check.ts';
 import { HeldTimers } from '../../layers/lost-disk/held-timers.ts';
 import type {} from '../../layers/lost-disk/rejoin-strategy.ts'; // declares the event `rejoin`
@@ -13,7 +14,6 @@ import type { PeerFiles } from '../../layers/lost-disk/shared-directory.ts';
 import { readOutline } from '../../layers/lost-disk/storage-id-claims.ts';
 import { type StorageProblem, WrongStorageError } from '../../layers/lost-disk/storage-ids.ts';
 import { Vouching, type VouchingHost } from '../../layers/lost-disk/vouching.ts';
-import type { ReplicaEvent } from '../../replica-events.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
 import { type ServerState, stateAfterDiskLoss } from '../../state.ts';
 import { isError } from '../../validation/built-ins.ts';

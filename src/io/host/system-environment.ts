@@ -1,10 +1,10 @@
 /** The `Environment` of a real server: system clocks, random numbers, UDP and a state file. */
 import { performance } from 'node:perf_hooks';
-import { sealStorage } from '../../checked-storage.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Clock, Environment, Messenger, Storage } from '../../environment.ts';
+import type { ReplicaEvent } from '../../events/replica-events.ts';
+import { sealStorage } from '../../helpers/checked-storage.ts';
 import type { LinkCheck } from '../../layers/link-check.ts';
-import type { ReplicaEvent } from '../../replica-events.ts';
 import { savedEvent } from '../../trace/environment-events.ts';
 import { type Cluster, formatAddress } from '../cluster.ts';
 import { oldSpaceBytes } from '../heap-limit.ts';

@@ -19,7 +19,7 @@
  * ends with the event `gone`.
  */
 import type { ServerResponse } from 'node:http';
-import { FNV_OFFSET, mixText } from '../../digest.ts';
+import { FNV_OFFSET, mixText } from '../../helpers/digest.ts';
 import type { Change } from '../../store/machine/state-machine.ts';
 import type { InstanceChanges, LockChange } from '../../store/watch.ts';
 import type { HttpResponse, ServedReplica } from './context.ts';

@@ -12,7 +12,7 @@
  */
 import type { RequestId } from '../../chain.ts';
 import type { LayerEnvironment } from '../../environment.ts';
-import { MAX_WAITING } from '../../waiting-links.ts';
+import { MAX_WAITING } from '../../helpers/waiting-links.ts';
 
 /** Maximum time for which a value waits for a master. That is enough for two typical failovers. */
 export const MAX_VALUE_AGE_MS = 30_000;

@@ -13,13 +13,13 @@
  * value that was sent may still be chosen. A server never passes on a value that was forwarded to
  * it: a value travels one hop at most.
  */
-import type { LinkId, RequestId, RequestStatus } from '../../chain.ts';
+import { type LinkId, parseRequestId, type RequestId, type RequestStatus } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Refusal } from '../../contracts.ts';
 import type { LayerEnvironment, Timer } from '../../environment.ts';
-import { REASON } from '../../reasons.ts';
-import type { ReplicaEvents } from '../../replica-events.ts';
-import { checkQueueMemory, MAX_WAITING } from '../../waiting-links.ts';
+import { REASON } from '../../events/reasons.ts';
+import type { ReplicaEvents } from '../../events/replica-events.ts';
+import { checkQueueMemory, MAX_WAITING } from '../../helpers/waiting-links.ts';
 import { type Arrival, ArrivalOrder, MAX_VALUE_AGE_MS } from './arrival-order.ts';
 
 /** Time between two attempts. A master drops a request that is not repeated for ten seconds. */
@@ -250,6 +250,32 @@ export class Forwarder {
   #trace(step: ForwardStep, value: string, why: string): void {
     const to = step === 'sent' ? (this.#inFlight?.master ?? null) : null;
     this.#server.environment.trace({ event: 'forward', what: step, value, to, why });
+  }
+}
+
+/** A forwarded request, and the reason to refuse it. */
+export interface RefusedForward {
+  readonly requestId: RequestId;
+  readonly why: string;
+}
+
+/**
+ * The master's side: the latest request of each server that it has refused for good. After a
+ * refusal the sender goes on to later values, so a late copy must be refused too.
+ */
+export class RefusedForwards {
+  readonly #latest = new Map<Uid, RefusedForward>();
+
+  record(from: Uid, refused: RefusedForward): void {
+    this.#latest.set(from, refused);
+  }
+
+  /** Returns the refusal of this request, or of a later one of the same client; else null. */
+  find(from: Uid, request: RequestId): RefusedForward | null {
+    const refused = this.#latest.get(from);
+    if (refused === undefined) return null;
+    const [asked, latest] = [parseRequestId(request), parseRequestId(refused.requestId)];
+    return asked.client === latest.client && asked.number <= latest.number ? refused : null;
   }
 }
 

@@ -47,6 +47,8 @@ import type { Link, LinkId } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Queue, Refusal } from '../../contracts.ts';
 import type { Timer } from '../../environment.ts';
+import { REASON } from '../../events/reasons.ts';
+import type { EventsOf } from '../../events/replica-events.ts';
 import { isCount, isLargePositiveInteger, isLinkId, isPositiveInteger } from '../../fields.ts';
 import {
   MESSAGE_SCHEMAS,
@@ -54,8 +56,6 @@ import {
   type PeerMessage,
   type PeerMessages,
 } from '../../messages.ts';
-import { REASON } from '../../reasons.ts';
-import type { EventsOf } from '../../replica-events.ts';
 import type { Constructor } from '../../replicated-value.ts';
 import type { UpdateQueue } from '../../update-queue.ts';
 import { isOneOf, orNull } from '../../validation/shapes.ts';
@@ -90,7 +90,7 @@ export const REJOIN_EVENTS = {
     quorum: isCount,
   },
 };
-declare module '../../replica-events.ts' {
+declare module '../../events/replica-events.ts' {
   interface ReplicaEvents extends EventsOf<typeof REJOIN_EVENTS> {}
 }
 type RejoinRequest = PeerMessages['rejoin_request'];

@@ -6,7 +6,7 @@
  */
 import { type ChainState, chainOf, EMPTY_CHAIN, isUpdate, type Link } from '../../chain.ts';
 import { compareProposalIds, type ProposalId, quorumOf, type Uid } from '../../composable-paxos.ts';
-import { digestOf } from '../../digest.ts';
+import { digestOf } from '../../helpers/digest.ts';
 import type { Accept, PeerMessage, PrepareOrAccept } from '../../messages.ts';
 import { shorten } from '../../trace/printable.ts';
 import { chosenLink } from './knowledge.ts';

@@ -19,8 +19,8 @@ import type { Link } from '../../chain.ts';
 import { RESERVED_NUMBER, type Uid } from '../../composable-paxos.ts';
 import type { AbstractResolution } from '../../contracts.ts';
 import type { Timer } from '../../environment.ts';
+import { REASON } from '../../events/reasons.ts';
 import type { PrepareOrAccept } from '../../messages.ts';
-import { REASON } from '../../reasons.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 
 const FIRST_SLICE_MS = 100;

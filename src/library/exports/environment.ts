@@ -8,4 +8,4 @@ export type {
   Storage,
   Timer,
 } from '../../environment.ts';
-export type { ReplicaEvent } from '../../replica-events.ts';
+export type { ReplicaEvent } from '../../events/replica-events.ts';

@@ -6,7 +6,7 @@
  * one, and only the new objects are checked, copied and hashed.
  */
 
-import { FNV_OFFSET, mixNumber, mixText } from '../../digest.ts';
+import { FNV_OFFSET, mixNumber, mixText } from '../../helpers/digest.ts';
 import {
   checkDepth,
   checkJsonContainer,

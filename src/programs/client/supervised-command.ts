@@ -13,10 +13,10 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import type { Writable } from 'node:stream';
+import { SuspendAwareClock } from '../../helpers/suspend-aware-clock.ts';
 import { printAdvice } from '../../io/cli/advice.ts';
 import { describeError, errorCodeOf } from '../../io/cli/failure.ts';
 import { ProcessGroups } from '../../io/processes/process-groups.ts';
-import { SuspendAwareClock } from '../../suspend-aware-clock.ts';
 import { Watchdog } from './watchdog.ts';
 
 export const CANNOT_RUN_EXIT_CODE = 126;

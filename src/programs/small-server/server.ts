@@ -1,6 +1,6 @@
 /** A whole server: the real layers, a socket and a file. It votes beside real servers. */
 import type { Clock } from '../../environment.ts';
-import type { ReplicaEvent } from '../../replica-events.ts';
+import type { ReplicaEvent } from '../../events/replica-events.ts';
 import { ReplicatedValue } from '../../replicated-value.ts';
 import { BackoffResolution } from '../../resolution-strategy.ts';
 import { CatchUp } from '../../sync-strategy.ts';

@@ -5,7 +5,6 @@
  */
 
 import type { Link } from '../../chain.ts';
-import { unsealStorage } from '../../checked-storage.ts';
 import {
   type AcceptedMessage,
   type AcceptMessage,
@@ -18,6 +17,7 @@ import {
   type Uid,
 } from '../../composable-paxos.ts';
 import type { Environment } from '../../environment.ts';
+import { unsealStorage } from '../../helpers/checked-storage.ts';
 import { messengerWith } from '../../store/messenger-with.ts';
 import { INVARIANT } from '../../trace/checker/invariants/numbers.ts';
 

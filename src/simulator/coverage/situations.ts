@@ -8,8 +8,8 @@
 
 import { askerOf, isUpdate } from '../../chain.ts';
 import { RESERVED_NUMBER, type Uid } from '../../composable-paxos.ts';
+import { isReason, REASON } from '../../events/reasons.ts';
 import { NOT_CHOSEN_YET } from '../../layers/clients/forwarding.ts';
-import { isReason, REASON } from '../../reasons.ts';
 import { unbatchLink } from '../../store/messages/links.ts';
 import type { Operation } from '../../trace/checker/register-history.ts';
 import { hasLeaseLayer } from '../../trace/checker/specification.ts';

@@ -11,10 +11,10 @@
  * and the disk holds what it held before the save.
  */
 
-import { sealStorage } from '../../checked-storage.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientAddress, Environment, Timer } from '../../environment.ts';
 import { MAX_NUMBER } from '../../fields.ts';
+import { sealStorage } from '../../helpers/checked-storage.ts';
 import { LinkCheck } from '../../layers/link-check.ts';
 import { HeldTimers } from '../../layers/lost-disk/held-timers.ts';
 import type { IdRecord } from '../../layers/lost-disk/id-record.ts';

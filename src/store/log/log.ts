@@ -26,10 +26,10 @@
  */
 
 import { type ChainState, EMPTY_CHAIN, type Link, type RequestId } from '../../chain.ts';
-import { checkKeeps } from '../../checked-storage.ts';
 import type { Uid } from '../../composable-paxos.ts';
 import type { Timer } from '../../environment.ts';
 import { isLink } from '../../fields.ts';
+import { checkKeeps } from '../../helpers/checked-storage.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 import { FatalStateError } from '../../validation/cluster-check.ts';
 import { isRecord } from '../../validation/shapes.ts';

@@ -17,8 +17,8 @@
  */
 
 import type { Uid } from '../../composable-paxos.ts';
-import { FNV_OFFSET, FNV_PRIME } from '../../digest.ts';
 import type {} from '../../environment.ts'; // needed for the `declare module` below
+import { FNV_OFFSET, FNV_PRIME } from '../../helpers/digest.ts';
 import type { Tree } from './sorted-map.ts';
 
 /** Maximum length of an answer. Servers remember answers in case a client asks again. */

@@ -32,11 +32,11 @@ import { quorumOf, type Uid } from '../../composable-paxos.ts';
 import type { Refusal } from '../../contracts.ts';
 import { MIN_PROTOCOL_VERSION } from '../../datagrams.ts';
 import type { ClientAddress, Timer } from '../../environment.ts';
+import { MAX_WAITING } from '../../helpers/waiting-links.ts';
 import { provisionalRefusal } from '../../layers/clients/messages.ts';
 import { REQUEST_EXPIRY_MS } from '../../layers/clients/requests.ts';
 import type { ClientMessage, Reply } from '../../messages.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
-import { MAX_WAITING } from '../../waiting-links.ts';
 import {
   type Membership,
   type MembersLink,

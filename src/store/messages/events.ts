@@ -3,8 +3,8 @@
  * events, fields and tags are part of the trace format, and cannot change.
  */
 
+import { type EventsOf, isText } from '../../events/replica-events.ts';
 import { isLargePositiveInteger, isRequestId } from '../../fields.ts';
-import { type EventsOf, isText } from '../../replica-events.ts';
 import { isListOf, isOneOf, isStringMatching, isUid, orNull } from '../../validation/shapes.ts';
 
 const instanceNumberField = { instanceNumber: isLargePositiveInteger };
@@ -56,7 +56,7 @@ export const STORE_EVENT_SCHEMAS = {
 };
 
 type StoreEvents = EventsOf<typeof STORE_EVENT_SCHEMAS>;
-declare module '../../replica-events.ts' {
+declare module '../../events/replica-events.ts' {
   interface ReplicaEvents extends StoreEvents {}
 }
 

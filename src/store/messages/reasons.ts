@@ -1,4 +1,4 @@
-/** The reasons of part II that code must recognise: see `src/reasons.ts`. */
+/** The reasons of part II that code must recognise: see `src/events/reasons.ts`. */
 
 export const STORE_REASON = {
   unexpectedChunk: 'I am not waiting for this part',

@@ -17,7 +17,7 @@
 
 import type { ChainState, Link, RequestId } from '../../chain.ts';
 import type { Uid } from '../../composable-paxos.ts';
-import { FNV_OFFSET, mixText } from '../../digest.ts';
+import { FNV_OFFSET, mixText } from '../../helpers/digest.ts';
 import { writesOf } from '../../store/groups.ts';
 import { applyLink, chainOf, digestOf } from '../../store/messages/links.ts';
 import type { EventOf, TraceEvent } from '../events.ts';

@@ -5,8 +5,8 @@
  */
 
 import type { ProposalId, Uid } from '../../composable-paxos.ts';
+import { isImplausibleReason, isLeaseOrVoteReason } from '../../events/reasons.ts';
 import type { Promised } from '../../messages.ts';
-import { isImplausibleReason, isLeaseOrVoteReason } from '../../reasons.ts';
 import type { EventOf, TraceEvent } from '../events.ts';
 import { hasNoText } from '../message-text.ts';
 import { answerText } from '../store-text.ts';

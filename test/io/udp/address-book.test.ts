@@ -102,7 +102,7 @@ suite('A cluster of real servers', () => {
     writeFileSync(cluster.clusterFile, JSON.stringify(hosts));
     failNameLookups(t);
     await Promise.all([a.start(), b.start()]);
-    const flags = ['--wait', '--cluster', cluster.clusterFile];
+    const flags = ['--cluster', cluster.clusterFile];
     const { code, stdout } = await run('client.ts', 'A', 'hello', ...flags);
     assert.equal(code, 0);
     assert.match(stdout, /^chosen in instance/);
@@ -119,14 +119,14 @@ suite('A cluster of real servers', () => {
     );
   });
 
-  longTest('can mix IPv4 and IPv6 addresses, and answers a client with --wait', async (t) => {
+  longTest('can mix IPv4 and IPv6 addresses, and answers a client that waits', async (t) => {
     const cluster = await prepareCluster(t);
     const [a, b, c] = cluster.servers.map(({ port }) => port);
     const hostOfC = (await hasIpv6()) ? '[::1]' : LOOPBACK;
     const hosts = { A: `${LOOPBACK}:${a}`, B: `localhost:${b}`, C: `${hostOfC}:${c}` };
     writeFileSync(cluster.clusterFile, JSON.stringify(hosts));
     await cluster.start();
-    const flags = ['--wait', '--cluster', cluster.clusterFile];
+    const flags = ['--cluster', cluster.clusterFile];
     const { stdout } = await run('client.ts', 'C', 'hello', ...flags);
     assert.match(stdout, /^chosen in instance [0-9]+, answered by [ABC]/);
     // A client moves on from a slow server, but asks no other server for C's status.

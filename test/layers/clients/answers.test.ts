@@ -6,15 +6,15 @@ import assert from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { type ChainState, EMPTY_CHAIN } from '../../../src/chain.ts';
 import type { Uid } from '../../../src/composable-paxos.ts';
+import { REASON } from '../../../src/events/reasons.ts';
+import { MAX_WAITING } from '../../../src/helpers/waiting-links.ts';
 import { REQUEST_EXPIRY_MS } from '../../../src/layers/clients/requests.ts';
 import { MAX_RETRY_DELAY_MS } from '../../../src/layers/clients/session.ts';
 import { HOLDER_WINDOW_MS, LEASE_WINDOW_MS, RENEW_AFTER_MS } from '../../../src/master-strategy.ts';
 import type { ClientMessage, PeerMessage, Reply } from '../../../src/messages.ts';
-import { REASON } from '../../../src/reasons.ts';
 import type { ReplicaClass } from '../../../src/simulator/world/machine.ts';
 import { MasterReplica, PlainReplica } from '../../../src/simulator/world/replicas.ts';
 import { stateAfterDiskLoss } from '../../../src/state.ts';
-import { MAX_WAITING } from '../../../src/waiting-links.ts';
 import { ReplicaHarness } from '../../support/replica-harness.ts';
 
 const CLIENT = 'ffffffffffffffff';

@@ -5,6 +5,7 @@ import { isUpdate, type RequestStatus } from '../../../src/chain.ts';
 import type { Uid } from '../../../src/composable-paxos.ts';
 import type { Environment } from '../../../src/environment.ts';
 import { DEFAULT_WINDOW_MS, HOLDER_SHARE } from '../../../src/heartbeat-strategy.ts';
+import { MAX_WAITING } from '../../../src/helpers/waiting-links.ts';
 import { ClientAnswers } from '../../../src/layers/clients/answers.ts';
 import { MAX_VALUE_AGE_MS } from '../../../src/layers/clients/arrival-order.ts';
 import {
@@ -28,7 +29,6 @@ import { MasterStoreReplica } from '../../../src/store/replicas.ts';
 import { CatchUp } from '../../../src/sync-strategy.ts';
 import type { TraceEvent } from '../../../src/trace/events.ts';
 import { UpdateQueue } from '../../../src/update-queue.ts';
-import { MAX_WAITING } from '../../../src/waiting-links.ts';
 import { NoShouting } from '../../examples/no-shouting.ts';
 import { ReplicaHarness } from '../../support/replica-harness.ts';
 

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ClientLink, EMPTY_CHAIN, isUpdate } from '../../../src/chain.ts';
 import { LeaderlessReplica } from '../../../src/epaxos/replicas.ts';
+import { MAX_WAITING } from '../../../src/helpers/waiting-links.ts';
 import { ClientAnswers } from '../../../src/layers/clients/answers.ts';
 import { ReplicatedValue } from '../../../src/replicated-value.ts';
 import { BackoffResolution } from '../../../src/resolution-strategy.ts';
 import type { ReplicaClass } from '../../../src/simulator/world/machine.ts';
 import { CatchUp } from '../../../src/sync-strategy.ts';
 import { UpdateQueue } from '../../../src/update-queue.ts';
-import { MAX_WAITING } from '../../../src/waiting-links.ts';
 import { ReplicaHarness } from '../../support/replica-harness.ts';
 
 /** Discards the value `spam` in silence, holds `later` for a second, and queues copies. */

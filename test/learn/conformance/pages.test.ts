@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { applyLink, CHAIN_EXTENSIONS, EMPTY_CHAIN } from '../../../src/chain.ts';
 import { decodeDatagram } from '../../../src/datagrams.ts';
-import { digestOf } from '../../../src/digest.ts';
 import { isLink } from '../../../src/fields.ts';
 import { HEARTBEAT_SCHEMAS } from '../../../src/heartbeat-strategy.ts';
+import { digestOf } from '../../../src/helpers/digest.ts';
 import {
   CLIENT_REPLY_SCHEMAS,
   CLIENT_REQUEST_SCHEMAS,

@@ -8,7 +8,7 @@ export const EXPECTED_DECISIONS: Readonly<Record<string, readonly RegExp[]>> = {
   accept: [/^Acceptor\.receiveAccept: this\.state =/],
   refuse: [/^Acceptor\.receivePrepare: if /, /^Acceptor\.receiveAccept: if /],
   refused: [/^Proposer\.receiveNack: if /],
-  lead: [/^Proposer\.receivePromise: if .*quorum/, /^MasterLeases\S+ if /],
+  lead: [/^Proposer\.receivePromise: if .*quorum/, /^Leadership\S+ if /],
   rest: [/^Proposer\.accept: if .*null/],
   chosen: [/^Learner\.receiveAccepted: .*quorum/],
   count: [
@@ -27,11 +27,11 @@ export const EXPECTED_DECISIONS: Readonly<Record<string, readonly RegExp[]>> = {
   backoff: [/^BackoffResolution\S+ .*random\(/],
   timer: [/^BackoffResolution\./],
   advance: [/^CatchUp\S+ if /],
-  differs: [/^DigestCheck\S+ if .*this\.digest/],
+  differs: [/^CatchUp\S+ if .*this\.digest/],
   'send catchup': [/^CatchUp\S+ if /],
-  'update queued': [/^UpdateQueue\S+ this\.enqueue/, /^Requests\S+ this\.enqueue/],
+  'update queued': [/^UpdateQueue\S+ this\.enqueue/, /^ClientAnswers\S+ this\.enqueue/],
   'lease ours': [/^MasterLeases\S+ this\.\S+ = /],
-  'reply chosen': [/^Requests\S+ if /],
+  'reply chosen': [/^ClientAnswers\S+ if /],
   'rejoin waiting': [/^Rejoin\S+ .*safeInstance/, /^Rejoin\.start: if /],
   'rejoin voting': [/^Rejoin\S+ if /],
   reject: [/: if /],
@@ -46,7 +46,7 @@ export const EXPECTED_DECISIONS: Readonly<Record<string, readonly RegExp[]>> = {
   'update refused': [/\.reasonToRefuse: if /],
   'update dropped': [/\.reasonToDrop: if /],
   'update lost': [/: this\.dropQueuedLinks\(/],
-  'reply value': [/^Requests\S+ if /, /^Requests\.onQueuedLinkChosen: /],
+  'reply value': [/^ClientAnswers\S+ if /, /^ClientAnswers\.onQueuedLinkChosen: /],
 };
 
 /**

@@ -38,10 +38,10 @@ suite('runStories', () => {
     assert.match(describeFrame(frames.at(-1)), /super\.receive\(/);
   });
 
-  test('attributes a skipped phase 1 to the `if` in MasterLeases, not to a helper', () => {
+  test('attributes a skipped phase 1 to the `if` in Leadership, not to a helper', () => {
     const leads = master.lines.filter(({ topic }) => topic === 'lead');
     const causes = leads.map(({ frames }) => describeFrame(frames[0]));
-    assert.match(causes.join('\n'), /^MasterLeases\.\S+ if \(/m);
+    assert.match(causes.join('\n'), /^Leadership\.\S+ if \(/m);
   });
 
   test("attaches no stack frames to a story's crash, comment or command lines", () => {

@@ -112,6 +112,36 @@ suite('The small server', { concurrency: 3 }, () => {
     );
   });
 
+  test('the real server takes a request to the disk as the chapter shows', async (t) => {
+    const cluster = await prepareCluster(t, { uids: ['A'] });
+    const tracer = join(cluster.directory, 'tracer.mjs');
+    writeFileSync(
+      tracer,
+      `const { fsyncSync } = (await import('node:fs')).default;
+      (await import('node:fs')).default.fsyncSync = (file) => {
+        const { stack } = new Error();
+        if (/JsonStateFile.*receiveRequest/s.test(stack)) console.log(stack + '\\nend');
+        fsyncSync(file);
+      };
+      (await import('node:module')).syncBuiltinESMExports();`,
+    );
+    const node = [
+      process.execPath,
+      '--stack-trace-limit=60',
+      '--import',
+      pathToFileURL(tracer).href,
+    ];
+    const server = startProgram(t, 'server.ts', cluster.server('A').commandLine(), { node });
+    await server.waitForOutput(/founds a new cluster/);
+    assert.equal((await client(cluster, 'A', 'hello')).code, 0);
+    const [stack] = await server.waitForOutput(/^Error.*?^end/ms);
+    const frames = [...stack.matchAll(/at ((?!Object)[A-Z]\S+) \(.*?([\w-]+\.ts):/g)];
+    const calls = frames.map(([, method, file]) => `at ${method} (${file})`).join('\n');
+    const listing = LISTINGS.find(({ text }) => text.startsWith('at JsonStateFile'));
+    for (const part of listing?.text.split('\n…\n') ?? assert.fail())
+      assert.ok(calls.includes(part), calls);
+  });
+
   test("prints a usage line for bad arguments, and refuses a real server's place", async (t) => {
     const cluster = await prepareCluster(t, { uids: ['C'] });
     await cluster.start();

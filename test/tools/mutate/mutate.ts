@@ -28,6 +28,8 @@ const HAND_WRITTEN_FILE = 'test/tools/mutate/hand-written.txt';
 /** The folders with the protocol for a single value. */
 const FOLDERS = [
   'src',
+  'src/helpers',
+  'src/events',
   'src/validation',
   'src/layers',
   'src/layers/clients',

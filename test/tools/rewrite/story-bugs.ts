@@ -4,10 +4,10 @@
  */
 import assert from 'node:assert/strict';
 import type { Link } from '../../../src/chain.ts';
-import { unsealStorage } from '../../../src/checked-storage.ts';
 import type { AcceptorState, Uid } from '../../../src/composable-paxos.ts';
 import { PaxosInstance, Proposer } from '../../../src/composable-paxos.ts';
 import type { Environment } from '../../../src/environment.ts';
+import { unsealStorage } from '../../../src/helpers/checked-storage.ts';
 import type { PeerMessage, PrepareOrAccept, Promised } from '../../../src/messages.ts';
 import { NumberOneForAll } from '../../../src/simulator/bugs/layers/leases.ts';
 import { BASIC_SERVER_BUGS } from '../../../src/simulator/bugs/layers.ts';

@@ -9,7 +9,7 @@ import {
   type Uid,
   UNTOUCHED,
 } from '../../../composable-paxos.ts';
-import { digestOf } from '../../../digest.ts';
+import { digestOf } from '../../../helpers/digest.ts';
 import { isPrepareOrAccept, type PeerMessage, type Promised } from '../../../messages.ts';
 
 type Send = (recipients: readonly Uid[], message: PeerMessage) => void;

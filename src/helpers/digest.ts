@@ -1,5 +1,5 @@
 /** Digests: short, non-cryptographic hashes of a server's state. */
-import { CHAIN_EXTENSIONS, type ChainState } from './chain.ts';
+import { CHAIN_EXTENSIONS, type ChainState } from '../chain.ts';
 
 /**
  * Hashes a chain's state to 8 hex digits. Equal states have the same digest, and different ones

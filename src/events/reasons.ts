@@ -3,7 +3,7 @@
  * event or a refusal. Diagrams and the simulator's coverage compare it with this table, and never
  * with words of their own, so a change of wording does not change what they do.
  */
-import { IMPLAUSIBLE_PREFIX } from './validation/plausibility.ts';
+import { IMPLAUSIBLE_PREFIX } from '../validation/plausibility.ts';
 
 /** A fixed text, or a function that puts names and numbers into one. */
 type Reason = string | ((...details: never[]) => string);

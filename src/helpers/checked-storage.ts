@@ -4,13 +4,13 @@
  * while the state on disk is still intact.
  */
 
-import type { Uid } from './composable-paxos.ts';
-import type { Environment, LayerEnvironment, Storage } from './environment.ts';
-import { CHAIN_SCHEMA, STATE_SCHEMA, validateStateFields } from './fields.ts';
-import type { ServerState } from './state.ts';
-import { isError, isPromise } from './validation/built-ins.ts';
-import { freezeInPlace } from './validation/json-data.ts';
-import { type Fields, isRecord, type KnownServers } from './validation/shapes.ts';
+import type { Uid } from '../composable-paxos.ts';
+import type { Environment, LayerEnvironment, Storage } from '../environment.ts';
+import { CHAIN_SCHEMA, STATE_SCHEMA, validateStateFields } from '../fields.ts';
+import type { ServerState } from '../state.ts';
+import { isError, isPromise } from '../validation/built-ins.ts';
+import { freezeInPlace } from '../validation/json-data.ts';
+import { type Fields, isRecord, type KnownServers } from '../validation/shapes.ts';
 
 /** A fault of a layer. While a server loads its state, a plain `Error` would blame the file. */
 export class LayerError extends Error {}

@@ -11,8 +11,8 @@
  *
  * The names of events and fields are part of the trace format, and cannot change.
  */
-import type { ChainState, Link } from './chain.ts';
-import type { AcceptorState, Uid } from './composable-paxos.ts';
+import type { ChainState, Link } from '../chain.ts';
+import type { AcceptorState, Uid } from '../composable-paxos.ts';
 import {
   CHAIN_SCHEMA,
   isCount,
@@ -23,10 +23,10 @@ import {
   isLinkId,
   isValue,
   validateStateFields,
-} from './fields.ts';
-import { PEER_SCHEMAS, type PrepareOrAccept } from './messages.ts';
-import type { ServerState } from './state.ts';
-import { withExpectedText } from './validation/mismatch.ts';
+} from '../fields.ts';
+import { PEER_SCHEMAS, type PrepareOrAccept } from '../messages.ts';
+import type { ServerState } from '../state.ts';
+import { withExpectedText } from '../validation/mismatch.ts';
 import {
   isBoolean,
   isListOf,
@@ -37,7 +37,7 @@ import {
   type RecordOf,
   type Shape,
   validateFields,
-} from './validation/shapes.ts';
+} from '../validation/shapes.ts';
 
 export const isText = (value: unknown): value is string => typeof value === 'string';
 /** The latest date that JavaScript can represent. */

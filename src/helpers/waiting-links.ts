@@ -1,10 +1,10 @@
 /** The list behind `UpdateQueue`, and the limits on its size. There is no Paxos in this file. */
 
-import { type ClientLink, isUpdate, type Link } from './chain.ts';
-import type { Refusal } from './contracts.ts';
-import type { LayerEnvironment } from './environment.ts';
-import { isRequestId, isValue } from './fields.ts';
-import { orMissing, validateFields } from './validation/shapes.ts';
+import { type ClientLink, isUpdate, type Link } from '../chain.ts';
+import type { Refusal } from '../contracts.ts';
+import type { LayerEnvironment } from '../environment.ts';
+import { isRequestId, isValue } from '../fields.ts';
+import { orMissing, validateFields } from '../validation/shapes.ts';
 
 /** Maximum number of values and reads that wait in one server. Any more are refused. */
 export const MAX_WAITING = 10_000;
