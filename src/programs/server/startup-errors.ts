@@ -65,7 +65,6 @@ export function explainUnusableState(
     return failure(
       why,
       'To keep the data, start the server with the flags and layers that it had before.',
-      ...adviceToStartOver(options),
     );
   }
   if (file.isIntact) {
