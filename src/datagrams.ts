@@ -53,7 +53,7 @@ export function isForClients(type: string): boolean {
  * The field `protocolVersion` of a message between servers. It increases when
  * servers gain commands that older ones cannot execute, or questions that they do not answer.
  */
-export const PROTOCOL_VERSION = 4;
+export const PROTOCOL_VERSION = 5;
 /** The protocol version of the previous release. A server refuses a peer that names a lower one. */
 export const MIN_PROTOCOL_VERSION = 4;
 

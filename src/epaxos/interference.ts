@@ -15,8 +15,8 @@
  * A *barrier* is a command that interferes with all others. It changes nothing, but every command
  * known so far comes before it, and every new one comes after it. So all servers have the same
  * state when they execute a barrier. That is why snapshots and reads of all keys happen at
- * barriers. The command `floor` interferes with all others too, because it raises the versions of
- * all keys (see `store/machine/numbering.ts`).
+ * barriers. The commands `import` and `floor` interfere with all others too, because they raise the
+ * versions of all keys (see `store/machine/numbering.ts`).
  *
  * For each conflict key, `ConflictIndex` tracks the instances that the next command must depend on.
  * Of the executed instances, the last one is enough: it comes after all earlier ones.
@@ -32,7 +32,7 @@ export function createBarrier(id: LinkId): Command {
   return { read: null, id };
 }
 
-/** Whether a command is a barrier, or has a `floor`. */
+/** Whether a command is a barrier, or sets a floor. */
 export function interferesWithAll(command: Command | null): boolean {
   return command !== null && (isBarrier(command) || floorOf(command) > 0);
 }

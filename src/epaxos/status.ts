@@ -77,7 +77,7 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
      * In Multi-Paxos, replies and request ids contain the current log position. In EPaxos they
      * contain this version instead.
      */
-    get reached(): number {
+    override get reached(): number {
       // Every new command is ordered after the last executed barrier.
       return this.conflictIndex.lastBarrier.version + 1;
     }
@@ -91,25 +91,10 @@ export function Status<TBase extends Constructor<Reads>>(Base: TBase) {
       this.refuseClient(client, message.requestId, provisionalRefusal(why));
     }
 
-    /**
-     * Sends a reply, after replacing the log position in its field `instanceNumber`. The reply to a
-     * `reach`, a read or a query gets the version that this server has reached. A status report
-     * gets the highest number of any EPaxos instance that this server knows of.
-     */
+    /** A status report names the highest EPaxos instance that this server knows of. */
     protected override reply(client: ClientAddress, message: Reply): void {
-      switch (message.type) {
-        case 'reached':
-        case 'value':
-        case 'found':
-          return super.reply(client, { ...message, instanceNumber: this.reached });
-        case 'status_report':
-          return super.reply(client, {
-            ...message,
-            instanceNumber: Math.max(1, ...this.highestInstances),
-          });
-        default:
-          return super.reply(client, message);
-      }
+      if (message.type !== 'status_report') return super.reply(client, message);
+      super.reply(client, { ...message, instanceNumber: Math.max(1, ...this.highestInstances) });
     }
 
     /** Records a request's effect for `effectOf`, since there is no log to look it up in. */

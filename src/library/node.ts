@@ -55,6 +55,7 @@ import {
 import { RecentOutcomes } from './layers/recent-outcomes.ts';
 import { embeddedReplica, OWN_PROGRAM } from './layers/replica.ts';
 import { type BacklogPolicy, keepChanges, keepLatest, Subscribers } from './layers/subscribers.ts';
+import { joinFloor, splitFloor } from './layers/token-floor.ts';
 import { clusterSuffixOf } from './layers/user-machine.ts';
 import { ClusterCheck } from './node-cluster-check.ts';
 import { describeMissingVote, explainTimeout, explainUnconfirmed } from './node-errors.ts';
@@ -69,11 +70,11 @@ const DEFAULT_TIMEOUT_MS = 10_000;
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
 /** How long `close` waits for open calls. */
 const CLOSE_TIMEOUT_MS = 2_000;
-/** How V8 words a change to a frozen object. Only the hint depends on it, and no answer. */
 const USED_ID = 'the option requestId belongs to another command: omit it for a new command';
 const FOREIGN_ID =
   'the option requestId names an instance that this cluster has not reached: it must come from ' +
   'an error of this cluster with the code OUTCOME_UNKNOWN';
+const OTHER_CLUSTER_ID = 'the option requestId comes from another cluster';
 
 /** The listeners' clock. Its timer outlasts a node's own, so that the last change is delivered. */
 const SUBSCRIBER_CLOCK: Pick<Clock, 'now' | 'after'> = {
@@ -224,14 +225,11 @@ class EmbeddedNode {
     const { result, applied, isSent } = await (options.requestId === undefined
       ? this.#call(value, options)
       : this.#retry(value, options.requestId, options));
-    if (result.outcome === 'refused') {
-      const message = `${result.lastWord}: read the state to see whether the command took effect`;
-      throw new NodeError('REQUEST_EXPIRED', message);
-    }
+    if (result.outcome === 'refused') throw expiredError(result.lastWord);
     if (result.outcome !== 'answered') {
       const { why, cause } = this.#explain(options);
       // Whatever became of a retry, the first attempt may still take effect.
-      const requestId = options.requestId ?? (isSent ? result.requestId : null);
+      const requestId = options.requestId ?? (isSent ? this.#idForProgram(result) : null);
       if (requestId === null) {
         throw new NodeError('UNAVAILABLE', `the command was not sent: ${why}`, { cause });
       }
@@ -339,17 +337,31 @@ class EmbeddedNode {
     if (result.outcome !== 'answered') throw explainUnconfirmed(subject, result);
   }
 
+  /** Until the first instance is chosen, a node knows neither its floor nor a master. */
+  get #knowsFloor(): boolean {
+    return this.#replica.instanceNumber > 1;
+  }
+
+  /** Returns the id for a retry (see `token-floor.ts`); null if no master can have the request. */
+  #idForProgram({ requestId }: PoolResult): string | null {
+    if (requestId === null || !this.#knowsFloor) return null;
+    return joinFloor(requestId, this.#replica.tokenFloor);
+  }
+
   /**
-   * Like `#call`, under the caller's id. Throws if the id names a future instance: once the nodes
-   * have forgotten such a request, a retry would look new, and take effect again.
+   * Like `#call`, under the caller's id. Throws if the id is from another cluster, or names a future
+   * instance: in both cases a retry could look new, and take effect again.
    */
-  async #retry(value: string, requestId: RequestId, options: CallOptions): Promise<Call> {
-    const { since } = parseRequestId(requestId);
-    if (since <= this.#replica.instanceNumber) return this.#call(value, { ...options, requestId });
+  async #retry(value: string, id: string, options: CallOptions): Promise<Call> {
     const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = options;
     const deadlineMs = performance.now() + timeoutMs;
-    const read = await this.#call(READ, { timeoutMs, signal }); // this node may lag behind
-    if (read.result.outcome !== 'answered') return read;
+    const { request: requestId, floor } = splitFloor(id);
+    const { since } = parseRequestId(requestId);
+    if (!this.#knowsFloor || since > this.#replica.instanceNumber) {
+      const read = await this.#call(READ, { timeoutMs, signal }); // this node may lag behind
+      if (read.result.outcome !== 'answered') return read;
+    }
+    if (floor !== this.#replica.tokenFloor) throw expiredError(OTHER_CLUSTER_ID);
     if (since > this.#replica.instanceNumber) throw new NodeError('INVALID_OPTIONS', FOREIGN_ID);
     const leftMs = Math.max(1, deadlineMs - performance.now());
     return this.#call(value, { timeoutMs: leftMs, signal, requestId });
@@ -477,6 +489,11 @@ class EmbeddedNode {
   }
 }
 
+function expiredError(why: string): NodeError {
+  const message = `${why}: read the state to see whether the command took effect`;
+  return new NodeError('REQUEST_EXPIRED', message);
+}
+
 function checkListener<Value>(listener: Listener<Value>): Listener<Value> {
   if (typeof listener === 'function') return listener;
   throw new NodeError('INVALID_OPTIONS', 'the listener must be a function');
@@ -494,9 +511,13 @@ function checkCallOptions(options: unknown, names: readonly string[]): void {
   if (signal !== undefined && !isSignal(signal)) {
     throw invalid('the option signal must be an AbortSignal');
   }
-  if (requestId !== undefined && !isRequestId(requestId)) {
+  if (requestId !== undefined && !isProgramId(requestId)) {
     throw invalid('the option requestId must come from an error with the code OUTCOME_UNKNOWN');
   }
+}
+
+function isProgramId(id: unknown): boolean {
+  return typeof id === 'string' && isRequestId(splitFloor(id).request);
 }
 
 function isSignal(signal: unknown): boolean {

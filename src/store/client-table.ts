@@ -23,7 +23,11 @@ import {
 } from '../chain.ts';
 import { FNV_OFFSET, mixText } from '../helpers/digest.ts';
 import { detachString } from './machine/memory.ts';
-import { IncrementalDigest, MAX_ANSWER_LENGTH } from './machine/state-machine.ts';
+import {
+  type ClientNumbering,
+  IncrementalDigest,
+  MAX_ANSWER_LENGTH,
+} from './machine/state-machine.ts';
 
 /** The maximum number of clients in the table. */
 export const MAX_CLIENT_TABLE_SIZE = 10_000;
@@ -70,9 +74,10 @@ export class ClientTable {
   }
 
   /** Classifies a request against the table. Only a request that is `'new'` may take effect. */
-  statusOf(request: RequestId): RequestStatus {
+  statusOf(request: RequestId, numbering?: ClientNumbering): RequestStatus {
     const latestRequest = this.#entries.get(parseRequestId(request).client);
-    return requestStatusFromLatest(latestRequest, this.#forgottenUpTo, request);
+    const forgottenUpTo = numbering?.forgottenUpTo(this.#forgottenUpTo) ?? this.#forgottenUpTo;
+    return requestStatusFromLatest(latestRequest, forgottenUpTo, request);
   }
 
   /** Returns the entry of a request; null unless it is the latest of its client to take effect. */

@@ -98,7 +98,7 @@ test('a call that times out has the warning about another machine as its cause',
   const a = await start('A', COUNTER, { onWarning });
   await start('B', { ...COUNTER, name: 'other' });
   assert.equal((await warning).code, 'OTHER_MACHINE');
-  const error = await assertFails(a.propose(1, { timeoutMs: 10 }), 'OUTCOME_UNKNOWN');
+  const error = await assertFails(a.propose(1, { timeoutMs: 10 }), 'UNAVAILABLE');
   assert.equal(error.cause, await warning);
 });
 

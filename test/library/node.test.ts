@@ -37,20 +37,21 @@ test('every node gets its commands through while the others stay busy', async (t
 });
 
 test('a retry after a time-out or an abort takes effect once, at any node', async (t) => {
-  const { start } = await prepareNodes(t);
+  const { start, withFloor } = await prepareNodes(t);
   const machine: Machine<string, string, string> = {
     initial: '',
     apply: (text, more) => ({ state: text + more, result: more.repeat(1_000) }),
   };
   const a = await start('A', machine, { leaseMs: MAX_WINDOW_MS });
   // The first attempt of a retry may have been sent by another node.
-  const requestId = '0123456789abcdef-1-1';
-  const timedOut = await assertFails(
-    a.propose('x', { timeoutMs: 20, requestId }),
+  await assertFails(
+    a.propose('x', { timeoutMs: 20, requestId: '0123456789abcdef-1-1' }),
     'OUTCOME_UNKNOWN',
     /no vote until B and C/,
   );
   const b = await start('B', machine, { leaseMs: MAX_WINDOW_MS });
+  await a.read(PATIENT);
+  const requestId = withFloor('0123456789abcdef-1-1');
   assert.equal(await a.propose('x', { ...PATIENT, requestId }), 'x'.repeat(1_000));
   const controller = new AbortController();
   await statusOf(a, ({ hasQuorum }) => hasQuorum);
@@ -66,20 +67,21 @@ test('a retry after a time-out or an abort takes effect once, at any node', asyn
   for (const node of [b, a]) {
     const retry = (command: string, requestId?: string) =>
       node.propose(command, { ...PATIENT, requestId });
-    assert.equal(await retry('x', timedOut.requestId), 'x'.repeat(1_000));
+    assert.equal(await retry('x', requestId), 'x'.repeat(1_000));
     assert.equal(await retry('y', aborted.requestId), 'y'.repeat(1_000));
   }
   assert.equal(await a.read(PATIENT), 'xy');
 
   // A result of five million characters displaces the earlier ones.
   for (const command of ['z'.repeat(5_000), 'z']) await a.propose(command, PATIENT);
-  const late = a.propose('x', { ...PATIENT, requestId: timedOut.requestId });
+  const late = a.propose('x', { ...PATIENT, requestId });
   await assertFails(late, 'RESULT_LOST');
 });
 
 test('a command that waits for a quorum can be retried with its requestId', async (t) => {
   const { start, startThree } = await prepareNodes(t);
   const [a, ...others] = await startThree(COUNTER);
+  await a.read(PATIENT);
   await Promise.all(others.map((node) => node.close()));
   await statusOf(a, ({ hasQuorum }) => !hasQuorum);
   const call = a.propose(1, { timeoutMs: 20 });
@@ -173,14 +175,16 @@ test('any number of calls add one listener to their signal, and remove it', asyn
   await assertFails(node.read({ timeoutMs: 1, signal }), 'UNAVAILABLE');
   assert.equal(getEventListeners(signal, 'abort').length, 1);
   controller.abort();
-  await Promise.all(calls.map((call) => assertFails(call, 'OUTCOME_UNKNOWN', /aborted/)));
+  await Promise.all(calls.map((call) => assertFails(call, 'UNAVAILABLE', /aborted/)));
   assert.equal(getEventListeners(signal, 'abort').length, 0);
 });
 
 test('a retry gets OUTCOME_UNKNOWN only if another retry can help', async (t) => {
-  const node = await (await prepareNodes(t, 'A')).start('A', COUNTER);
+  const { start, withFloor } = await prepareNodes(t, 'A');
+  const node = await start('A', COUNTER);
+  await node.read(PATIENT);
   const retry = (number: number) =>
-    node.propose(1, { ...PATIENT, requestId: `0123456789abcdef-1-${number}` });
+    node.propose(1, { ...PATIENT, requestId: withFloor(`0123456789abcdef-1-${number}`) });
   assert.deepEqual(await Promise.all([retry(1), retry(1)]), [1, 1]);
   assert.equal(await retry(2), 2); // replaces the first request in the client table
   await assertFails(retry(1), 'REQUEST_EXPIRED', /no longer remember/);

@@ -15,10 +15,7 @@ import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
 import { PlainReplica } from '../../src/simulator/world/replicas.ts';
 import { World } from '../../src/simulator/world/world.ts';
 import { type ServerState, stateAfterDiskLoss } from '../../src/state.ts';
-import {
-  firstInstanceAfterRestore,
-  formatFloorCommand,
-} from '../../src/store/log/first-instance.ts';
+import { firstInstanceAfterRestore, floorAt } from '../../src/store/log/first-instance.ts';
 import { StoreReplica } from '../../src/store/replicas.ts';
 import { RecoveredCluster } from '../../src/store/rescue.ts';
 import { run, temporaryDirectory } from '../support/processes.ts';
@@ -227,9 +224,9 @@ suite('A store that has a floor', () => {
 
   test("exports the clock's number as its floor, unless it has passed that", () => {
     const floors = [1_000, 2 * clockNumber].map((floor) =>
-      formatFloorCommand(NOW_MS, recover(floor).highestNumber),
+      floorAt(NOW_MS, recover(floor).highestNumber + 1),
     );
-    assert.deepEqual(floors, [`floor ${clockNumber}`, `floor ${2 * clockNumber + 3}`]);
+    assert.deepEqual(floors, [clockNumber, 2 * clockNumber + 3]);
   });
 
   test('is restored with instance numbers as versions, unless those would be too low', () => {
@@ -240,6 +237,13 @@ suite('A store that has a floor', () => {
       return read(server, 'entry a');
     });
     assert.deepEqual(entries, [`${clockNumber} 2`, `${3 * clockNumber - 1} 2`]);
+  });
+
+  test('takes no request for new after a restore that has dropped the offset of an import', () => {
+    const recovered = new RecoveredCluster([savedStateOf('A', ['import 1000', 'set a 1'])]);
+    const replica = startServer(recovered.stateFor('A2', ['A2'], NOW_MS)).replica as StoreReplica;
+    const statusOf = (since: number) => replica['requestStatus'](`0123456789abcdef-${since}-1`);
+    assert.deepEqual([statusOf(1_001), statusOf(clockNumber)], ['forgotten', 'new']);
   });
 });
 
@@ -255,7 +259,7 @@ test('npm run rescue prints the keys, or writes the states of a new cluster', as
     [keys.code, keys.stdout.split('\n').slice(1).sort()],
     [0, ['', String.raw`set "a b" "x\ny"`, 'set color "dark blue"']],
   );
-  assert.match(keys.stdout, /^floor [0-9]{14}\n/);
+  assert.match(keys.stdout, /^import [0-9]{14}\n/);
   const cluster = join(directory, 'new.json');
   writeFileSync(cluster, '{"A2":"127.0.0.1:1","D":"127.0.0.1:2"}');
   const targetArgs = ['--to', cluster, '--state-dir', join(directory, 'new')];
@@ -304,7 +308,7 @@ test('npm run rescue writes nothing without a quorum, or if states differ', asyn
   }
   assert.ok(!existsSync(join(directory, 'new')));
   const { code, stdout } = await rescue(a, b, '--export');
-  assert.deepEqual([code, stdout.replace(/^floor .*\n/, '')], [0, 'set a 1\n']);
+  assert.deepEqual([code, stdout.replace(/^import .*\n/, '')], [0, 'set a 1\n']);
 });
 
 test('npm run rescue restores a backup of JSON files, and refuses a damaged one', async (t) => {

@@ -102,6 +102,24 @@ suite('From an earlier release, this version reads', () => {
     ]);
   });
 
+  test('a store of 3.0 with a floor in its snapshot and one in its log', (t) => {
+    const server = new ReplicaHarness(
+      StoreReplica,
+      ['A'],
+      new JournalFile(copyFixture(t, '3.0/imported'), 'A').load() as never,
+    );
+    server.replica.start();
+    assert.equal(server.replica.digest, '653cdebd');
+    // Its clients go on making request ids from plain instance numbers.
+    const request = {
+      type: 'request',
+      requestId: '0123456789abcdef-9-1',
+      value: 'set n 8',
+    } as const;
+    server.replica.receiveFromClient('c', request);
+    assert.match(JSON.stringify(server.replies.at(-1)), /"answer":"ok, as 22167700000002"/);
+  });
+
   test("a leaderless server's snapshot, commands and votes", (t) => {
     const directory = copyFixture(t, '1.1/leaderless');
     for (const _ of ['the first time', 'after it was saved by this version']) {
@@ -189,11 +207,22 @@ suite('Data from a newer version', () => {
 });
 
 suite('Commands of the key-value store', () => {
-  test('that 2.0 lacks are marked with the protocol version that has introduced them', () => {
-    const first = ['set', 'delete', 'swap', 'add', 'all', 'lock', 'renew', 'unlock', 'expire'];
+  test('that 3.0 lacks are marked with the protocol version that has introduced them', () => {
+    const first = [
+      'set',
+      'delete',
+      'swap',
+      'add',
+      'all',
+      'lock',
+      'renew',
+      'unlock',
+      'expire',
+      'floor',
+    ];
     for (const [verb, row] of Object.entries(COMMANDS)) {
       const { release = 1 } = row;
-      const isMarked = first.includes(verb) ? release === 1 : release > 2;
+      const isMarked = first.includes(verb) ? release === 1 : release > 4;
       assert.ok(isMarked, `${verb}: protocol version ${release} has not introduced this command`);
       assert.ok(release <= PROTOCOL_VERSION, 'increase PROTOCOL_VERSION in src/datagrams.ts');
       assert.equal(requiredRelease({ row, words: [verb] }), release);

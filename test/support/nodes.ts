@@ -1,7 +1,7 @@
 /** Starts nodes of the library in the test's own process, over loopback UDP. */
 
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import {
@@ -60,7 +60,13 @@ export async function prepareNodes(t: TestContext, uids = 'ABC') {
     };
     return Promise.all([found('A'), found('B'), found('C')]);
   };
-  return { cluster, stateDirectory, start, startThree };
+  /** Adds the cluster's floor to a request id, as an error does. A must have saved the floor. */
+  const withFloor = (requestId: string) => {
+    const journal = readFileSync(join(stateDirectory, 'A.journal'), 'utf8');
+    // The first instance may have had other proposals. The chosen one is saved last.
+    return `${requestId}-${[...journal.matchAll(/"floor ([0-9]+)"/g)].at(-1)?.[1]}`;
+  };
+  return { cluster, stateDirectory, start, startThree, withFloor };
 }
 
 type Subscribe<Value> = (listener: (value: Value) => void) => () => void;

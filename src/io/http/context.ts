@@ -29,6 +29,8 @@ export type ServedReplica = Pick<
   | 'hasLeases'
   | 'master'
   | 'instanceNumber'
+  | 'reached'
+  | 'clientOffset'
   | 'firstKept'
   | 'linksFrom'
   | 'watchableFrom'
@@ -49,11 +51,6 @@ export type ServedReplica = Pick<
   readonly hasOneOrder?: boolean;
   /** Only in leaderless mode, which has no log: returns a request's effect, if remembered. */
   effectOf?(requestId: RequestId): RequestEffect | undefined;
-  /**
-   * Only in leaderless mode: the version that this server has reached. A version is a counter that
-   * all servers agree on, and takes the place of a log position.
-   */
-  readonly reached?: number;
 };
 
 /** What a request did, as recorded in leaderless mode. */

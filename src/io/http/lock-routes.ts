@@ -35,7 +35,13 @@ export async function getLock(context: RequestContext): Promise<HttpResponse> {
   checkIfMatch(headers, `${token}`, `held by ${owner}, token ${token}`);
   const versionHeaders = { etag: `W/"${token}"`, 'paxos-instance': `${lastAppliedInstance}` };
   if (isNotModified(headers, `${token}`)) return { status: 304, headers: versionHeaders, body: '' };
-  const body = { name: key, owner, token, ms: forMs, since: lock.since };
+  const body = {
+    name: key,
+    owner,
+    token,
+    ms: forMs,
+    since: lock.since + context.replica.clientOffset,
+  };
   return jsonResponse(body, 200, versionHeaders);
 }
 
@@ -53,7 +59,7 @@ export async function postLock(context: RequestContext): Promise<HttpResponse> {
   const mustBeFree = clientToken === null && parsePrecondition(context.headers) === MUST_NOT_EXIST;
   const command =
     clientToken === null ? `lock ${key} ${owner} ${ms}` : `renew ${key} ${clientToken} ${ms}`;
-  const { instanceNumber, answer, requestId } = mustBeFree
+  const { instanceNumber, instance, answer, requestId } = mustBeFree
     ? await createLock(context, owner, ms)
     : await submitCommand(context, command);
   const token =
@@ -66,7 +72,7 @@ export async function postLock(context: RequestContext): Promise<HttpResponse> {
     owner: knownOwner,
     token,
     ms: Number(ms),
-    since: instanceNumber, // the instance in which the lock was acquired or last renewed
+    since: instance ?? instanceNumber, // the instance in which the lock was acquired or last renewed
     requestId,
   };
   const isNewAcquisition = await wasLockAcquired(context.replica, instanceNumber, key, token);

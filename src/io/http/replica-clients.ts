@@ -57,7 +57,7 @@ export class ReplicaClients {
       const replica = this.replica;
       // Leaderless mode has no log. Every server reports the version that it has reached instead:
       // the lowest at which a new request can take effect.
-      return replica?.reached ?? (replica?.master === uid ? replica.instanceNumber : null);
+      return replica?.hasOneOrder === false || replica?.master === uid ? replica.reached : null;
     };
     this.pool = new ClientPool(getVoters, pickServer, getCurrentInstance, (to, message) => {
       if (to === uid) this.#sendToReplica(message);

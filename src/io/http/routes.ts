@@ -18,6 +18,7 @@ import { parseResult } from '../../store/machine/results.ts';
 import { quoteWord, splitWords } from '../../store/machine/state-machine.ts';
 import type { StatusReply } from '../../store/messages/messages.ts';
 import { encodedBytes } from '../../validation/encoded-bytes.ts';
+import { ClientLog } from './client-log.ts';
 import type { HttpResponse, RequestContext } from './context.ts';
 import { HttpError } from './http-error.ts';
 import { deleteLock, getLock, isLockConflict, parseFence, postLock } from './lock-routes.ts';
@@ -195,10 +196,11 @@ function parseCursor(text = ''): Cursor {
 function watchKeys(context: RequestContext): Promise<HttpResponse> {
   const { replica, query, headers, heartbeatMs } = context;
   checkHasLog(replica);
+  const log = new ClientLog(replica);
   const start = headers['last-event-id'] ?? query.get('from');
-  const from = start ?? replica.instanceNumber - 1;
+  const from = start ?? log.instanceNumber - 1;
   const locks = query.get('locks') ?? null;
-  return streamChanges(replica, {
+  return streamChanges(log, {
     name: 'last-event-id' in headers ? 'Last-Event-ID' : 'from',
     from: `${from}`,
     keys: query.get('prefix') ?? (locks === null ? '' : null),
@@ -212,11 +214,12 @@ function watchKeys(context: RequestContext): Promise<HttpResponse> {
 
 function readLog({ replica, query }: RequestContext): HttpResponse {
   checkHasLog(replica);
-  const { firstKept, instanceNumber } = replica;
+  const log = new ClientLog(replica);
+  const { firstKept, instanceNumber } = log;
   const text = query.get('from') ?? `${firstKept}`;
   const from = parseDecimal(text, 1);
   if (from === null) throw new HttpError(400, '"from" must be an instance number, 1 or higher');
-  const links = replica.linksFrom(from, parseLimit(query, MAX_LINKS));
+  const links = log.linksFrom(from, parseLimit(query, MAX_LINKS));
   if (links === null) {
     const why = `this server no longer keeps links before instance ${firstKept}`;
     throw new HttpError(410, why, { extraFields: { firstKept } });
@@ -235,7 +238,8 @@ async function getStatus(context: RequestContext): Promise<HttpResponse> {
   const { replica } = context;
   // Omit the message's envelope. Also omit `value`, which a key-value store does not use.
   const { type: _type, requestId: _id, value: _value, ...report } = await fetchStatus(context);
-  const { uid, cluster, watchableFrom } = replica;
+  const { uid, cluster } = replica;
+  const { watchableFrom } = new ClientLog(replica);
   return jsonResponse({ server: uid, cluster, ...report, watchableFrom });
 }
 

@@ -27,7 +27,7 @@ export interface AppliedCommand {
    * that the command gave to the keys that it wrote.
    */
   readonly instanceNumber: number;
-  /** The `instance` field of the HTTP response: `instanceNumber`, or null in leaderless mode. */
+  /** The `instance` field of the HTTP response (see `client-log.ts`); null in leaderless mode. */
   readonly instance: number | null;
   readonly answer: string;
   readonly requestId: string;
@@ -75,7 +75,7 @@ export async function sendCommand(
     return { outcome: 'unknown', lastWord: FORGOTTEN_MESSAGE, requestId };
   const deadlineMs = performance.now() + patienceMs;
   const { since } = parseRequestId(requestId);
-  if (since > (replica.reached ?? replica.instanceNumber)) {
+  if (since > replica.reached) {
     const lastWord = await checkReached(context, since); // this server may lag behind
     if (lastWord !== null) return { outcome: 'unknown', lastWord, requestId };
   }
@@ -126,7 +126,8 @@ export function toAppliedCommand(
       const message = `${cause}: choose new ones`;
       throw new HttpError(409, message, { extraFields: { requestId } });
     }
-    return { instanceNumber, instance: isVersion ? null : instanceNumber, answer, requestId };
+    const instance = isVersion ? null : instanceNumber + replica.clientOffset;
+    return { instanceNumber, instance, answer, requestId };
   }
   const { outcome, requestId } = result;
   if (outcome === 'unknown' && requestId !== null && replica.isAnswerForgotten?.(requestId)) {

@@ -22,7 +22,8 @@ import type { ServerResponse } from 'node:http';
 import { FNV_OFFSET, mixText } from '../../helpers/digest.ts';
 import type { Change } from '../../store/machine/state-machine.ts';
 import type { InstanceChanges, LockChange } from '../../store/watch.ts';
-import type { HttpResponse, ServedReplica } from './context.ts';
+import type { ClientLog } from './client-log.ts';
+import type { HttpResponse } from './context.ts';
 import { HttpError } from './http-error.ts';
 import { parseDecimal } from './target.ts';
 
@@ -69,10 +70,7 @@ const MIN_HISTORY_HASH = 10_000_000_000;
  * Creates the streaming response. Throws an `HttpError` with status 400 if the starting point is
  * malformed, or 410 if this server cannot stream from there.
  */
-export async function streamChanges(
-  replica: ServedReplica,
-  options: WatchOptions,
-): Promise<HttpResponse> {
+export async function streamChanges(log: ClientLog, options: WatchOptions): Promise<HttpResponse> {
   const { from, name, reached } = options;
   const position = parsePosition(from);
   if (position === null) {
@@ -81,13 +79,13 @@ export async function streamChanges(
       `${name} must be an instance number or an event id, such as 17 or 17:2`,
     );
   }
-  const isAheadOfServer = position.instanceNumber > replica.instanceNumber;
+  const isAheadOfServer = position.instanceNumber > log.instanceNumber;
   // This server may just be lagging, so ask an up-to-date server.
   const openInstance = isAheadOfServer ? await reached() : null;
   const isAheadOfCluster = openInstance !== null && position.instanceNumber > openInstance;
-  if (isAheadOfCluster || isUnavailable(replica, position)) {
-    const { watchableFrom } = replica;
-    throw new HttpError(410, describeUnavailable(replica, position), {
+  if (isAheadOfCluster || isUnavailable(log, position)) {
+    const { watchableFrom } = log;
+    throw new HttpError(410, describeUnavailable(log, position), {
       extraFields: { watchableFrom },
     });
   }
@@ -97,7 +95,7 @@ export async function streamChanges(
     'x-accel-buffering': 'no', // otherwise nginx buffers the events
   };
   const stream = (response: ServerResponse) =>
-    new WatchStream(replica, options, position, response).run();
+    new WatchStream(log, options, position, response).run();
   return { status: 200, headers, body: '', stream };
 }
 
@@ -115,65 +113,57 @@ function parsePosition(text: string): Position | null {
 }
 
 /** Returns whether the changes at this position were evicted, or may be another history's. */
-function isUnavailable(replica: ServedReplica, position: Position): boolean {
-  return position.instanceNumber < replica.watchableFrom || failsHashCheck(replica, position);
+function isUnavailable(log: ClientLog, position: Position): boolean {
+  return position.instanceNumber < log.watchableFrom || failsHashCheck(log, position);
 }
 
 /** Returns whether this server has a different history hash than the watcher, or none any more. */
-function failsHashCheck(
-  replica: ServedReplica,
-  { instanceNumber, historyHash }: Position,
-): boolean {
-  if (historyHash === null || instanceNumber > replica.instanceNumber) return false;
-  return historyHashOf(replica, instanceNumber - 1) !== historyHash;
+function failsHashCheck(log: ClientLog, { instanceNumber, historyHash }: Position): boolean {
+  if (historyHash === null || instanceNumber > log.instanceNumber) return false;
+  return historyHashOf(log, instanceNumber - 1) !== historyHash;
 }
 
-function historyHashOf(replica: ServedReplica, instanceNumber: number): number | null {
-  const linkId = replica.linkIdAt(instanceNumber);
+function historyHashOf(log: ClientLog, instanceNumber: number): number | null {
+  const linkId = log.linkIdAt(instanceNumber);
   if (linkId === null) return null;
   const fnvHash = mixText(FNV_OFFSET, linkId) >>> 0; // as an unsigned 32-bit number
   return MIN_HISTORY_HASH + fnvHash;
 }
 
 /** Returns the event id that means "all changes up to and including this instance". */
-function formatEventId(replica: ServedReplica, instanceNumber: number): string {
-  const historyHash = historyHashOf(replica, instanceNumber);
+function formatEventId(log: ClientLog, instanceNumber: number): string {
+  const historyHash = historyHashOf(log, instanceNumber);
   return historyHash === null ? `${instanceNumber}` : `${instanceNumber}:${historyHash}`;
 }
 
 /** Says why this server cannot stream from a position, and what to do. */
-function describeUnavailable(replica: ServedReplica, position: Position): string {
-  return `${whyUnavailable(replica, position)}: read the keys again`;
+function describeUnavailable(log: ClientLog, position: Position): string {
+  return `${whyUnavailable(log, position)}: read the keys again`;
 }
 
-function whyUnavailable(replica: ServedReplica, { instanceNumber, historyHash }: Position): string {
-  const { watchableFrom } = replica;
+function whyUnavailable(log: ClientLog, { instanceNumber, historyHash }: Position): string {
+  const { watchableFrom } = log;
   if (instanceNumber < watchableFrom) {
     return `changes before instance ${watchableFrom} are no longer kept on this server`;
   }
   if (historyHash === null) return 'this cluster has not reached that instance';
   const lastSeen = instanceNumber - 1;
-  if (lastSeen < replica.instanceNumber && replica.linkIdAt(lastSeen) === null) {
+  if (lastSeen < log.instanceNumber && log.linkIdAt(lastSeen) === null) {
     return `this server no longer has instance ${lastSeen}, so it cannot verify that event id`;
   }
   return 'that event id is from a different history than this cluster has';
 }
 
 class WatchStream {
-  readonly #replica: ServedReplica;
+  readonly #log: ClientLog;
   readonly #options: WatchOptions;
   readonly #response: ServerResponse;
   #position: Position;
   #isBufferFull = false;
   #isScheduled = false;
 
-  constructor(
-    replica: ServedReplica,
-    options: WatchOptions,
-    position: Position,
-    response: ServerResponse,
-  ) {
-    this.#replica = replica;
+  constructor(log: ClientLog, options: WatchOptions, position: Position, response: ServerResponse) {
+    this.#log = log;
     this.#options = options;
     this.#position = position;
     this.#response = response;
@@ -182,13 +172,13 @@ class WatchStream {
   /** Streams events until the connection closes. */
   async run(): Promise<void> {
     const response = this.#response;
-    const stopWatching = this.#replica.watch(() => this.#scheduleSend());
+    const stopWatching = this.#log.watch(() => this.#scheduleSend());
     const heartbeatTimer = setInterval(() => this.#sendHeartbeat(), this.#options.heartbeatMs);
     response.on('drain', () => {
       this.#isBufferFull = false;
       this.#sendChanges();
     });
-    const preamble = `retry: ${RECONNECT_AFTER_MS}\n: server ${this.#replica.uid}\n`;
+    const preamble = `retry: ${RECONNECT_AFTER_MS}\n: server ${this.#log.uid}\n`;
     this.#write(`${preamble}${this.#formatProgress()}`);
     this.#sendChanges();
     await new Promise<void>((resolve) => response.once('close', resolve));
@@ -208,10 +198,10 @@ class WatchStream {
 
   #sendChanges(): void {
     while (!this.#isBufferFull && !this.#response.writableEnded) {
-      if (isUnavailable(this.#replica, this.#position)) return this.#endWithGone();
-      const isHashVerified = this.#position.instanceNumber <= this.#replica.instanceNumber;
+      if (isUnavailable(this.#log, this.#position)) return this.#endWithGone();
+      const isHashVerified = this.#position.instanceNumber <= this.#log.instanceNumber;
       if (isHashVerified) this.#position = { ...this.#position, historyHash: null };
-      const changed = this.#replica.changesFrom(this.#position.instanceNumber);
+      const changed = this.#log.changesFrom(this.#position.instanceNumber);
       if (changed === null) return;
       this.#sendInstance(changed);
     }
@@ -236,7 +226,7 @@ class WatchStream {
     const texts = matching.map(([index, change]) => {
       const isLast = index === lastIndex;
       const id = isLast
-        ? formatEventId(this.#replica, instanceNumber)
+        ? formatEventId(this.#log, instanceNumber)
         : `${instanceNumber}:${index + 1}`;
       return formatChangeEvent(id, instanceNumber, change);
     });
@@ -263,13 +253,13 @@ class WatchStream {
     if (sentCount > 0) return formatEvent(`${instanceNumber}:${sentCount}`, 'progress', data);
     if (historyHash !== null)
       return formatEvent(`${data.instance}:${historyHash}`, 'progress', data);
-    const isUpToDate = this.#replica.changesFrom(instanceNumber) === null;
-    const instance = Math.max(isUpToDate ? this.#replica.instanceNumber : 0, instanceNumber) - 1;
-    return formatEvent(formatEventId(this.#replica, instance), 'progress', { instance });
+    const isUpToDate = this.#log.changesFrom(instanceNumber) === null;
+    const instance = Math.max(isUpToDate ? this.#log.instanceNumber : 0, instanceNumber) - 1;
+    return formatEvent(formatEventId(this.#log, instance), 'progress', { instance });
   }
 
   #endWithGone(): void {
-    const data = JSON.stringify({ detail: describeUnavailable(this.#replica, this.#position) });
+    const data = JSON.stringify({ detail: describeUnavailable(this.#log, this.#position) });
     this.#response.end(`event: gone\ndata: ${data}\n\n`);
   }
 

@@ -157,6 +157,11 @@ export function ClientAnswers<TBase extends Constructor<Queue>>(Base: TBase) {
       this.environment.messenger.reply(client, this.#transfer.convertReply(message));
     }
 
+    /** The instance to name in the id of a request that is made now. */
+    get reached(): number {
+      return this.instanceNumber;
+    }
+
     /** Returns whether this request has taken effect, and in which instance. */
     protected requestStatus(request: RequestId): RequestStatus {
       return requestStatusOf(this.chain, request);
@@ -215,7 +220,7 @@ export function ClientAnswers<TBase extends Constructor<Queue>>(Base: TBase) {
     }
 
     #replyWithInstanceNumber(client: ClientAddress, requestId: RequestId): void {
-      this.reply(client, { type: 'reached', requestId, instanceNumber: this.instanceNumber });
+      this.reply(client, { type: 'reached', requestId, instanceNumber: this.reached });
     }
 
     // Refusals.
@@ -296,7 +301,7 @@ export function ClientAnswers<TBase extends Constructor<Queue>>(Base: TBase) {
     readonly #forwarder = new Forwarder(
       {
         environment: this.environment,
-        instanceNumber: () => this.instanceNumber,
+        reached: () => this.reached,
         master: () => this.master,
         isMaster: () => this.isMaster,
         newLinkId: () => this.newLinkId(),

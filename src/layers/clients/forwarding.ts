@@ -41,7 +41,7 @@ export const NOT_CHOSEN_YET = 'not chosen yet';
 /** What a `Forwarder` needs from the server that owns it. */
 export interface ForwardingServer {
   readonly environment: LayerEnvironment;
-  instanceNumber(): number;
+  reached(): number;
   /** The current master, which may be this server; null if it knows of none. */
   master(): Uid | null;
   isMaster(): boolean;
@@ -235,7 +235,7 @@ export class Forwarder {
     const [uid = '', runId, counter] = this.#server.newLinkId().split('-');
     const uidInHex = Number.parseInt(uid, ALPHANUMERIC_RADIX).toString(16).padStart(8, '0');
     const client = uidInHex + runId;
-    return `${client}-${this.#server.instanceNumber()}-${counter}`;
+    return `${client}-${this.#server.reached()}-${counter}`;
   }
 
   #removeHead(step: ForwardStep, why: string): void {

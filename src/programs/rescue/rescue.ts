@@ -25,7 +25,7 @@ import { StorageIdFile } from '../../io/disk/storage-id-file.ts';
 import { createRecord, randomId } from '../../layers/lost-disk/id-record.ts';
 import type { ServerState } from '../../state.ts';
 import { JournalCutError, type JournalGapError } from '../../store/journal/journal-lines.ts';
-import { formatFloorCommand } from '../../store/log/first-instance.ts';
+import { floorAt } from '../../store/log/first-instance.ts';
 import { quoteWord, splitWords } from '../../store/machine/state-machine.ts';
 import { RecoveredCluster } from '../../store/rescue.ts';
 import { printable } from '../../trace/printable.ts';
@@ -237,7 +237,7 @@ function printExport({
   highestNumber,
 }: Pick<RecoveredCluster, 'commands' | 'highestNumber'>): void {
   makePrivate(process.stdout.fd); // the shell may have created a file for the export
-  console.log(formatFloorCommand(Date.now(), highestNumber));
+  console.log(`import ${floorAt(Date.now(), highestNumber + 1)}`);
   for (const command of commands) {
     console.log(process.stdout.isTTY ? escapeForTerminal(command) : command);
   }

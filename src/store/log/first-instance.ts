@@ -1,10 +1,10 @@
 /**
- * The instance at which a restored store starts, and the floor of an export.
+ * The instance at which a restored store starts, and the floor of any other new cluster.
  *
- * Fencing tokens and versions are instance numbers, so the new cluster must not repeat any number
- * of the old one. A backup does not show how far the old cluster went on, or whether the same
- * backup was restored before. So the number comes from the clock, which counts faster than any
- * cluster: each instance needs a round of Paxos and a save.
+ * Clients keep instance numbers: as fencing tokens, as versions, and in request ids. So the new
+ * cluster must not repeat any number of the old one. A backup does not show how far the old cluster
+ * went on, or whether the same backup was used before. So the number comes from the clock, which
+ * counts faster than any cluster: each instance needs a round of Paxos and a save.
  */
 
 /** The start of the year 2020. */
@@ -28,11 +28,11 @@ export function firstInstanceAfterRestore(wallNowMs: number, reached: number): n
 }
 
 /**
- * Returns the first line of an export, for a store whose tokens and versions have `reached` this
- * number. A clock that is behind cannot stop an export: the floor then rests on the backup alone.
+ * Returns a *floor*: a number above all that any cluster has handed out at the time `wallNowMs`. If
+ * the clock is behind, that is `atLeast`.
  */
-export function formatFloorCommand(wallNowMs: number, reached: number): string {
-  return `floor ${Math.max(instanceOfClock(wallNowMs), reached + 1)}`;
+export function floorAt(wallNowMs: number, atLeast = 1): number {
+  return Math.max(instanceOfClock(wallNowMs), atLeast);
 }
 
 function instanceOfClock(wallNowMs: number): number {

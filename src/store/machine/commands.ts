@@ -11,7 +11,7 @@
  * is that command's answer. Answers are stored in the replicated state, so old and new servers
  * must agree on them. `corrections.ts` adds friendlier explanations, which are not replicated.
  */
-import { MAX_FIRST_INSTANCE } from '../log/first-instance.ts';
+import { floorAt, MAX_FIRST_INSTANCE } from '../log/first-instance.ts';
 import type { Keys } from './keys.ts';
 import {
   INVALID_LOCK_NAME_MESSAGE,
@@ -173,9 +173,18 @@ export const COMMANDS: Readonly<Record<string, CommandSpec>> = {
     execute: ([, name = ''], { locks }) => locks.release(name),
   },
   // The first line of an export: see `numbering.ts`.
+  import: {
+    form: 'import FLOOR',
+    release: 5,
+    isUnlisted: true,
+    needsNoRoom: always,
+    execute: ([, floor], { numbering }, instanceNumber) => {
+      numbering.beginImport(Number(floor), instanceNumber);
+      return formatResult('done');
+    },
+  },
   floor: {
     form: 'floor FLOOR',
-    release: 3,
     isUnlisted: true,
     needsNoRoom: always,
     execute: ([, floor], { numbering }, instanceNumber) => {
@@ -281,11 +290,23 @@ export function parseChosenCommand(line: string): ParsedCommand {
   return parseStoreCommand(line, true);
 }
 
-/** Returns the number in a valid `floor` command; 0 for any other line. */
+/** Returns the number in a valid `import` or `floor` command; 0 for any other line. */
 export function parseFloor(line: string): number {
-  if (!line.startsWith('floor ')) return 0;
+  if (!/^(?:import|floor) /.test(line)) return 0;
   const command = parseStoreCommand(line);
   return 'why' in command ? 0 : Number(command.words[1]);
+}
+
+/** Matches the first line of an export. Release 3.0 wrote a `floor` with its clock's number. */
+const START_OF_EXPORT = /^(?:import |floor [0-9]{14})/;
+
+/**
+ * Raises the floor in the first line of an export to the clock's number, so that two imports of one
+ * export get different numbers. Returns any other line as it is.
+ */
+export function stampImport(line: string, wallNowMs: number): string {
+  const floor = START_OF_EXPORT.test(line) ? parseFloor(line) : 0;
+  return floor === 0 ? line : `import ${floorAt(wallNowMs, floor)}`;
 }
 
 function countWords(syntax: Syntax): number {

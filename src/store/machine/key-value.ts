@@ -7,12 +7,13 @@ import {
   type ParsedCommand,
   parseChosenCommand,
   requiredRelease,
+  stampImport,
   validateCommand,
 } from './commands.ts';
 import { explainCommand, explainQuery } from './corrections.ts';
 import { Keys } from './keys.ts';
 import { isLockPiece, Locks } from './locks.ts';
-import { isOffsetPiece, Numbering } from './numbering.ts';
+import { isNumberingPiece, Numbering } from './numbering.ts';
 import { answerQuery, validateQuery } from './queries.ts';
 import { formatResult, parseResult } from './results.ts';
 import type { Tree } from './sorted-map.ts';
@@ -49,6 +50,10 @@ export class KeyValue implements StateMachine<ParsedCommand> {
 
   parse(line: string): ParsedCommand {
     return parseChosenCommand(line);
+  }
+
+  stamp(line: string, wallNowMs: number): string {
+    return stampImport(line, wallNowMs);
   }
 
   validateCommand(line: string, parsed = this.parse(line)): string | null {
@@ -96,7 +101,7 @@ export class KeyValue implements StateMachine<ParsedCommand> {
   restore(piece: unknown): void {
     const { keys, locks } = this.#state;
     if (isLockPiece(piece)) locks.restore(piece);
-    else if (isOffsetPiece(piece)) this.numbering.restore(piece);
+    else if (isNumberingPiece(piece)) this.numbering.restore(piece);
     else keys.restore(piece);
   }
 

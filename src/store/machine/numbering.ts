@@ -1,23 +1,31 @@
 /**
- * The numbers that a store hands out as versions and fencing tokens.
+ * The numbers that a store shows its clients in place of instance numbers.
  *
- * They are instance numbers, so a new store would repeat those of the store whose keys it has
- * imported, and a former holder's token would be valid again. So an export begins with the command
- * `floor N`, after which no number is below N. A chain cannot skip instances, so the store adds an
- * *offset* to them from then on.
+ * A new store would repeat the numbers of the store whose keys it imports. A former holder's token
+ * would be valid again, and the retry of an old request would look new. So an export begins with
+ * the command `import`, after which no number is below a floor: see `first-instance.ts`. A running
+ * chain cannot skip instances, so the store adds an *offset* to them from then on. A request whose
+ * id has a lower number counts as forgotten.
+ *
+ * The command `floor` raises only the versions and tokens.
  */
-import type { IncrementalDigest } from './state-machine.ts';
+import { isCount } from '../../fields.ts';
+import { isRecord } from '../../validation/shapes.ts';
+import type { ClientNumbering, IncrementalDigest } from './state-machine.ts';
 
-/** The offset in a snapshot. An offset of 0 has no piece, so that release 2.0 reads the snapshot. */
-interface OffsetPiece {
+/** The numbering in a snapshot. A store that has had neither command has no such piece. */
+interface NumberingPiece {
   readonly offset: number;
+  readonly importedAt?: number;
 }
 
-export class Numbering {
+export class Numbering implements ClientNumbering {
   #offset = 0;
+  /** The number of the instance with the latest `import`; 0 if there was none. */
+  #importedAt = 0;
   readonly #digest: IncrementalDigest;
 
-  /** `digest` covers the whole store. This class updates it whenever the offset changes. */
+  /** `digest` covers the whole store. This class updates it whenever the numbering changes. */
   constructor(digest: IncrementalDigest) {
     this.#digest = digest;
   }
@@ -27,35 +35,54 @@ export class Numbering {
     return instanceNumber + this.#offset;
   }
 
+  get clientOffset(): number {
+    return this.#importedAt === 0 ? 0 : this.#offset;
+  }
+
+  forgottenUpTo(instanceNumber: number): number {
+    return Math.max(instanceNumber + this.clientOffset, this.#importedAt - 1);
+  }
+
   /** Makes the numbers at least `floor`, from this instance on. Never lowers them. */
   raise(floor: number, instanceNumber: number): void {
-    this.#setOffset(Math.max(this.#offset, floor - instanceNumber));
+    this.#set(Math.max(this.#offset, floor - instanceNumber), this.#importedAt);
+  }
+
+  /** Like `raise`, and also forgets the requests that were made before this instance. */
+  beginImport(floor: number, instanceNumber: number): void {
+    this.raise(floor, instanceNumber);
+    this.#set(this.#offset, this.numberOf(instanceNumber));
   }
 
   /** Prepares a jump to a later instance. Drops the offset if the jump alone passes all numbers. */
   jump(fromInstance: number, toInstance: number): void {
-    if (toInstance > this.numberOf(fromInstance)) this.#setOffset(0);
+    if (toInstance <= this.numberOf(fromInstance)) return;
+    // Without the offset, the client table's instances no longer show which ids it has forgotten.
+    this.#set(0, this.clientOffset === 0 ? this.#importedAt : toInstance);
   }
 
-  snapshot(): readonly OffsetPiece[] {
-    return this.#offset === 0 ? [] : [{ offset: this.#offset }];
+  snapshot(): readonly NumberingPiece[] {
+    const offset = this.#offset;
+    if (this.#importedAt > 0) return [{ offset, importedAt: this.#importedAt }];
+    return offset === 0 ? [] : [{ offset }];
   }
 
-  restore({ offset }: OffsetPiece): void {
-    this.#setOffset(offset);
+  restore({ offset, importedAt = 0 }: NumberingPiece): void {
+    this.#set(offset, importedAt);
   }
 
-  #setOffset(offset: number): void {
-    // The digest has the offset under the empty name, which no key and no lock has.
-    if (this.#offset > 0) this.#digest.remove('', `${this.#offset}`);
-    if (offset > 0) this.#digest.add('', `${offset}`);
+  #set(offset: number, importedAt: number): void {
+    // The digest has the numbering under the empty name, which no key and no lock has.
+    for (const piece of this.snapshot()) this.#digest.remove('', Object.values(piece).join());
     this.#offset = offset;
+    this.#importedAt = importedAt;
+    for (const piece of this.snapshot()) this.#digest.add('', Object.values(piece).join());
   }
 }
 
-/** Checks whether a snapshot piece is a valid offset. */
-export function isOffsetPiece(piece: unknown): piece is OffsetPiece {
-  if (typeof piece !== 'object' || piece === null || !('offset' in piece)) return false;
-  const { offset, ...extra } = piece;
-  return Number.isSafeInteger(offset) && Number(offset) > 0 && Object.keys(extra).length === 0;
+/** Checks whether a snapshot piece is a valid numbering. */
+export function isNumberingPiece(piece: unknown): piece is NumberingPiece {
+  if (!isRecord(piece)) return false;
+  const { offset, importedAt = 0, ...extra } = piece;
+  return isCount(offset) && isCount(importedAt) && Object.keys(extra).length === 0;
 }

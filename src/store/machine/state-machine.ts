@@ -45,6 +45,14 @@ export interface Lock {
   readonly forMs: number;
 }
 
+/** How the numbers in request ids relate to instance numbers: see `numbering.ts`. */
+export interface ClientNumbering {
+  /** What the store adds to the instance numbers from which clients make their request ids. */
+  readonly clientOffset: number;
+  /** Converts the client table's `forgottenUpTo`, an instance, to the numbers of request ids. */
+  forgottenUpTo(instanceNumber: number): number;
+}
+
 // During a rolling upgrade, a store must know which peers can apply a new command. So it compares
 // their protocol versions with the one that the command requires.
 declare module '../../environment.ts' {
@@ -96,6 +104,10 @@ export interface StateMachine<Parsed = unknown> {
   knows?(line: string, parsed?: Parsed): boolean;
   /** Returns the first protocol version that supports a command. The default is 1. */
   releaseOf?(line: string, parsed?: Parsed): number;
+  /** Returns the line to propose for a client's command. Only here may a machine use the time. */
+  stamp?(line: string, wallNowMs: number): string;
+  /** The numbers that clients see. Missing if they are always the instance numbers. */
+  readonly numbering?: ClientNumbering;
   /** The changes made by the latest command. Missing if clients cannot watch for changes. */
   readonly changes?: readonly Change[];
   /** The locks that are held, by their names. Missing if locks are not supported. */

@@ -190,7 +190,7 @@ export function MemberChanges<TBase extends Constructor<Members>>(Base: TBase) {
       if (membership !== undefined && isChangeInEffect(membership, message)) {
         return this.confirmAfterRead(client, message);
       }
-      if (isOutdated(message, membership)) {
+      if (isOutdated(message, membership, this.reached - this.instanceNumber)) {
         return this.refuseAfterRead(client, message, OUTDATED_REQUEST_MESSAGE);
       }
       const next = applyMembershipChange(this.currentMembership, message);
@@ -474,13 +474,17 @@ export function MemberChanges<TBase extends Constructor<Members>>(Base: TBase) {
 
 /**
  * Returns whether this request changes the voters and is dated before the latest change was
- * chosen. An `UNDATED` request is never outdated.
+ * chosen. An `UNDATED` request is never outdated. For `clientOffset`, see `machine/numbering.ts`.
  */
-function isOutdated({ requestId, remove, vote }: ChangeMessage, latest?: Membership): boolean {
+function isOutdated(
+  { requestId, remove, vote }: ChangeMessage,
+  latest: Membership | undefined,
+  clientOffset: number,
+): boolean {
   const { since } = parseRequestId(requestId);
   const changesVoters = remove.length + Object.keys(vote).length > 0;
   if (!changesVoters || latest === undefined) return false;
-  return since > UNDATED && since <= latest.since;
+  return since > UNDATED && since <= latest.since + clientOffset;
 }
 
 export type MemberChanges = InstanceType<ReturnType<typeof MemberChanges<Constructor<Members>>>>;

@@ -13,6 +13,7 @@ import { splitRequest } from '../groups.ts';
 import type { Breach } from './invariants/invariant.ts';
 import { formatLink } from './invariants/links.ts';
 import { INVARIANT } from './invariants/numbers.ts';
+import { valueKey } from './invariants/request-counter.ts';
 
 /** What has become of a value that clients have sent. */
 interface Fate {
@@ -55,7 +56,7 @@ export class WriteCheck {
   checkAnnouncement(server: Uid, link: Link): Breach | null {
     const updates = unbatchLink(link).filter(isUpdate);
     for (const { update } of updates.flatMap((one) => [one, ...(ungroup(one) ?? [])])) {
-      const fate = this.#fates.get(update);
+      const fate = this.#fates.get(valueKey(update));
       if (fate !== undefined) fate.isAnnounced = true;
       // Servers propose the expiry of a lock themselves.
       else if (parseExpireCommand(update) === null) {
@@ -70,7 +71,7 @@ export class WriteCheck {
   /** Counts only changes of the value, because to write the current value again shows nowhere. */
   checkEffect(server: Uid, before: string | null, after: string | null): Breach | null {
     if (this.#isStore || after === null || after === before) return null;
-    const fate = this.#fates.get(after);
+    const fate = this.#fates.get(valueKey(after));
     if (fate === undefined) return null;
     fate.effects += 1;
     if (fate.effects <= fate.sent) return null;
@@ -92,13 +93,13 @@ export class WriteCheck {
   }
 
   #countSent(value: string): void {
-    const fate = this.#fates.get(value) ?? { sent: 0, effects: 0, isAnnounced: false };
+    const fate = this.#fates.get(valueKey(value)) ?? { sent: 0, effects: 0, isAnnounced: false };
     fate.sent += 1;
-    this.#fates.set(value, fate);
+    this.#fates.set(valueKey(value), fate);
   }
 
   #isUnannounced(value: string): boolean {
-    return this.#fates.get(value)?.isAnnounced === false;
+    return this.#fates.get(valueKey(value))?.isAnnounced === false;
   }
 
   #checkReportedAsChosen({ server, value }: EventOf<'update'>): Breach | null {
@@ -110,7 +111,11 @@ export class WriteCheck {
 
   #checkReply(event: EventOf<'reply'>): Breach | null {
     const { server, message } = event;
-    if (message.type === 'value' && message.value !== null && !this.#fates.has(message.value)) {
+    if (
+      message.type === 'value' &&
+      message.value !== null &&
+      !this.#fates.has(valueKey(message.value))
+    ) {
       const why = `${server} answers a read with ${quote(message.value)}, which no client has sent`;
       return this.#isStore ? null : [INVARIANT.correctReplies, why];
     }

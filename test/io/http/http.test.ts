@@ -398,6 +398,18 @@ suite('The HTTP key-value API', () => {
     );
   });
 
+  test('after an import, an old Request-Id has no effect, and one from GET /kv works', async (t) => {
+    const server = await startHttpFixture(t);
+    server.turns.run(() => server.replica.submit('import 1'));
+    const { instance } = (await server.request('GET', '/kv')).json;
+    await server.assertExchanges(
+      ['PUT /kv/a old', REQUEST_ID, /^503 .*no longer remembers/],
+      ['PUT /kv/a new', { 'request-id': `00000000000000bb-${instance}-1` }, 201],
+      ['POST /locks/job?owner=bob&ms=60000', new RegExp(`^201 .*"since":${instance + 2}`)],
+      ['GET /locks/job', new RegExp(`"since":${instance + 2}`)],
+    );
+  });
+
   test('a full store answers 507, and a retry succeeds after deletes', async (t) => {
     const server = await startHttpFixture(t, { memoryBytes: 1_000_000 });
     const statuses = new Set<number>();

@@ -128,6 +128,25 @@ suite('a watcher', () => {
     assert.deepEqual(positions, ['1 1', '2 2', '3 3', '4 4', '6 6']);
   });
 
+  test('follows a list after an import, and gets 410 for an instance of the old store', async (t) => {
+    const server = await startHttpFixture(t);
+    server.turns.run(() => server.replica.submit('import 1'));
+    await server.set(['a', '1']);
+    const { instance } = (await server.request('GET', '/kv')).json;
+    const watcher = await watch(server, `/watch?from=${instance}`);
+    const write = (await server.request('PUT', '/kv/a', {}, '2')).json;
+    await watcher.expectEvents('set a 2');
+    assert.deepEqual([write.instance, write.version], [instance + 1, `${instance + 1}`]);
+    assert.deepEqual(
+      watcher.events.map(({ id }) => positionOf(id)),
+      [write.version],
+    );
+    await server.assertExchanges(
+      ['GET /watch?from=1', 410],
+      [`GET /log?from=${write.instance}`, /set a 2/],
+    );
+  });
+
   test('resumes after its Last-Event-ID, even in the middle of an instance', async (t) => {
     const server = await startHttpFixture(t, { replicaClass: BatchingStore });
     server.turns.run(() => server.replica.submit('add n 1;add n 1;set m 1;delete m'));

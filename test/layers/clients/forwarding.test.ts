@@ -363,7 +363,7 @@ test('a follower without a master expires a queued value even if the one before 
       ...harness.environment,
       trace: (event) => void outcomes.push('what' in event ? event.what : ''),
     },
-    instanceNumber: () => 1,
+    reached: () => 1,
     master: () => master,
     isMaster: () => false,
     newLinkId: () => 'A-00000000-1',

@@ -95,9 +95,10 @@ test('a retry of a rejected command fails as well, even if apply would now pass'
   let count: number | null = 0;
   const apply = () => ({ state: count === null ? 1 : count++, result: null });
   const machine = { initial: 0, apply };
-  const { start } = await prepareNodes(t, 'A');
-  const options = { ...PATIENT, requestId: '0123456789abcdef-1-1' };
+  const { start, withFloor } = await prepareNodes(t, 'A');
   const node = await start('A', machine);
+  await node.read(PATIENT);
+  const options = { ...PATIENT, requestId: withFloor('0123456789abcdef-1-1') };
   await assertFails(node.propose(null, options), 'APPLY_FAILED', /outer variable/);
   await node.close();
   count = null;

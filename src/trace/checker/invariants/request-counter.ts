@@ -39,12 +39,12 @@ export class RequestCounter {
    * it was chosen and reported, or if its counts were evicted.
    */
   countsOfValue(value: string): ValueCounts | undefined {
-    return this.#countsByValue.get(value);
+    return this.#countsByValue.get(valueKey(value));
   }
 
   /** Returns the counts for a link's value, like `countsOfValue`. */
   countsOfLink(link: Link): ValueCounts | undefined {
-    return isLease(link) ? this.leases : this.#countsByValue.get(linkKey(link));
+    return isLease(link) ? this.leases : this.countsOfValue(linkKey(link));
   }
 
   /** Counts one request for this value. */
@@ -76,7 +76,7 @@ export class RequestCounter {
   cancelRequest(value: string): void {
     const counts = this.#countsFor(value);
     if (counts.asked > 0) counts.asked -= 1;
-    if (counts.asked === 0 && counts.chosen === 0) this.#countsByValue.delete(value);
+    if (counts.asked === 0 && counts.chosen === 0) this.#countsByValue.delete(valueKey(value));
   }
 
   /** Counts one report that this value was chosen. */
@@ -85,14 +85,14 @@ export class RequestCounter {
     counts.answered += 1;
     // Every request is chosen and answered, so the counts can be dropped.
     const isDone = counts.asked === counts.chosen && counts.chosen === counts.answered;
-    if (isDone) this.#countsByValue.delete(value);
+    if (isDone) this.#countsByValue.delete(valueKey(value));
   }
 
   #countsFor(value: string): ValueCounts {
-    let counts = this.#countsByValue.get(value);
+    let counts = this.#countsByValue.get(valueKey(value));
     if (counts === undefined) {
       counts = zeroCounts();
-      this.#countsByValue.set(value, counts);
+      this.#countsByValue.set(valueKey(value), counts);
     }
     return counts;
   }
@@ -104,6 +104,11 @@ function linkKey(link: Link): string {
     return changeKey(link.by);
   }
   return isUpdate(link) ? link.update : '';
+}
+
+/** A store raises the number in the first line of an export, so all such lines count as one. */
+export function valueKey(value: string): string {
+  return /^(?:import|floor) [0-9]+$/.test(value) ? 'import' : value;
 }
 
 function changeKey(request: RequestId): string {
