@@ -57,16 +57,6 @@ export const PROTOCOL_VERSION = 5;
 /** The protocol version of the previous release. A server refuses a peer that names a lower one. */
 export const MIN_PROTOCOL_VERSION = 4;
 
-/** Matches the end of a message of release 1.22, which has its storage ids in white space. */
-const END_OF_RELEASE_1 = /^[ \t]{8}\n$/;
-
-/** Returns the protocol version of a peer's datagram. A reader's own server names none. */
-export function protocolVersionOf(fields: DatagramFields, bytes: Uint8Array): number | null {
-  const { protocolVersion } = fields;
-  if (isPositiveInteger(protocolVersion)) return protocolVersion;
-  return END_OF_RELEASE_1.test(String.fromCharCode(...bytes.subarray(-9))) ? 1 : null;
-}
-
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true });
 

@@ -21,12 +21,11 @@ import {
   MIN_PROTOCOL_VERSION,
   PROTOCOL_VERSION,
   parseDatagram,
-  protocolVersionOf,
   schemaOf,
   validateClusterName,
 } from '../../datagrams.ts';
 import type { ClientAddress, Messenger } from '../../environment.ts';
-import { isClusterName } from '../../fields.ts';
+import { isClusterName, isPositiveInteger } from '../../fields.ts';
 import { provisionalRefusal, refusalWhileWaiting } from '../../layers/clients/messages.ts';
 import type { LinkCheck } from '../../layers/link-check.ts';
 import {
@@ -129,7 +128,7 @@ export class UdpMessenger implements Messenger {
     const { fields } = parsed;
     if (this.#meetNewMember(peer, fields, source)) return;
     if (isStorageMessage(fields)) return this.#receiveStorageMessage({ ...arrival, fields });
-    if (peer !== null && this.#rejectIfTooOld(peer, protocolVersionOf(fields, body))) return;
+    if (peer !== null && this.#rejectIfTooOld(peer, fields)) return;
     this.#decodeAndDeliver(this.#receiver, { ...arrival, fields });
   }
 
@@ -437,13 +436,15 @@ export class UdpMessenger implements Messenger {
   }
 
   /** Records a peer's protocol version. If that is too old, rejects its message and returns true. */
-  #rejectIfTooOld(peer: Uid, version: number | null): boolean {
-    const isTooOld = version !== null && version < MIN_PROTOCOL_VERSION;
-    this.#tracker?.recordProtocolVersion(peer, version ?? MIN_PROTOCOL_VERSION);
+  #rejectIfTooOld(peer: Uid, { protocolVersion }: DatagramFields): boolean {
+    // A reader's own server names no version.
+    const version = isPositiveInteger(protocolVersion) ? protocolVersion : MIN_PROTOCOL_VERSION;
+    const isTooOld = version < MIN_PROTOCOL_VERSION;
+    this.#tracker?.recordProtocolVersion(peer, version);
     this.#peerCheck?.noteRelease(peer, isTooOld);
     if (!isTooOld) return false;
     const why = `its release is too old: protocol version ${version}, not ${MIN_PROTOCOL_VERSION} or above`;
-    this.#reject(peer, why, /* isFromServer */ false);
+    this.#reject(peer, why);
     this.#warn({ kind: 'too old', peer });
     return true;
   }

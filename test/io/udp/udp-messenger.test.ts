@@ -535,31 +535,31 @@ test("a messenger reports a peer's invalid message by type and field, and as no 
 });
 
 const helloWith = (fields: object) => JSON.stringify({ ...HELLO, cluster: 'A B', ...fields });
-const TOO_OLD = [
-  ['2.0', helloWith({ protocolVersion: 2 })],
-  ['1.22', `${helloWith({})}${' \t'.repeat(30)} \n`],
-] as const;
+const TOO_OLD = helloWith({ protocolVersion: 2 });
 
-for (const [release, text] of TOO_OLD) {
-  test(`a messenger refuses a peer of release ${release}, but not a reader's own server`, async (t) => {
-    const peer = await openPeer(t);
-    const warnings: unknown[] = [];
-    const options = {
-      onWarning: (warning: unknown) => warnings.push(warning),
-      Tracker: MemberTracker,
-    };
-    const a = await openA(t, `${HOST}:${peer.port}`, options);
-    peer.send(a.port, text);
-    await a.waitForEvents('reject', 1);
-    assert.deepEqual([a.received, warnings], [[], [{ kind: 'too old', peer: 'B' }]]);
-    assert.deepEqual(a.messenger.olderThan(MIN_PROTOCOL_VERSION), ['B']);
-    peer.send(a.port, helloWith({ protocolVersion: MIN_PROTOCOL_VERSION }));
-    peer.send(a.port, `${helloWith({})} \n`);
-    await a.waitForEvents('receive', 2);
-    assert.deepEqual(a.messenger.olderThan(MIN_PROTOCOL_VERSION), []);
-  });
+test("a messenger refuses a peer of release 2.0, but not a reader's own server", async (t) => {
+  const peer = await openPeer(t);
+  const warnings: unknown[] = [];
+  const options = {
+    onWarning: (warning: unknown) => warnings.push(warning),
+    Tracker: MemberTracker,
+  };
+  const a = await openA(t, `${HOST}:${peer.port}`, options);
+  peer.send(a.port, TOO_OLD);
+  await a.waitForEvents('reject', 1);
+  assert.deepEqual([a.received, warnings], [[], [{ kind: 'too old', peer: 'B' }]]);
+  assert.deepEqual(a.messenger.olderThan(MIN_PROTOCOL_VERSION), ['B']);
+  peer.send(a.port, helloWith({ protocolVersion: MIN_PROTOCOL_VERSION }));
+  peer.send(a.port, `${helloWith({})} \n`);
+  await a.waitForEvents('receive', 2);
+  assert.deepEqual(a.messenger.olderThan(MIN_PROTOCOL_VERSION), []);
+});
 
-  test(`a waiting server does not take the word of a peer of release ${release}`, async (t) => {
+for (const [problem, text, heardFirst] of [
+  ['is too old', TOO_OLD, []],
+  ['sends an invalid message', helloWith({ digest: 5 }), ['storage_report']],
+] as const) {
+  test(`a waiting server does not take the word of a peer that ${problem}`, async (t) => {
     const peer = await openPeer(t);
     const { port, messenger } = await openA(t, `${HOST}:${peer.port}`);
     const heard: string[] = [];
@@ -570,7 +570,7 @@ for (const [release, text] of TOO_OLD) {
         heard.push(type);
         return null;
       },
-      takeWordOf: () => words.emit('word'),
+      takeWordOf: () => words.emit('word', [...heard]),
     };
     const receiver = { cluster: 'A B', receive: assert.fail, receiveFromClient: assert.fail };
     messenger.deliverTo(receiver, new PeerCheck(vouching as never, assert.fail));
@@ -581,8 +581,8 @@ for (const [release, text] of TOO_OLD) {
     // The peer is then upgraded, and waits too. Last comes the word of a server without ids.
     const texts = [text, report, query, report, helloWith({})];
     for (const datagram of texts) peer.send(port, `${datagram}`);
-    await once(words, 'word');
-    assert.deepEqual(heard, ['storage_query', 'storage_report']);
+    const [heardBefore] = await once(words, 'word');
+    assert.deepEqual(heardBefore, [...heardFirst, 'storage_query', 'storage_report']);
   });
 }
 
