@@ -13,6 +13,7 @@ import { generateScheduleFor } from '../../src/simulator/schedules/generate-sche
 import { executeStory } from '../../src/simulator/stories/story.ts';
 import type { ReplicaClass } from '../../src/simulator/world/machine.ts';
 import { MasterReplica, PlainReplica } from '../../src/simulator/world/replicas.ts';
+import { longTest } from '../support/extent.ts';
 import { prepareCluster, startProgram } from '../support/processes.ts';
 import { ReplicaHarness } from '../support/replica-harness.ts';
 import { editServer } from '../support/sources.ts';
@@ -235,7 +236,7 @@ test('a simulated server names the field that a layer has removed from the chain
   assert.match(play('A B C', members).failures[0] ?? '', /lease is missing/);
 });
 
-test('a real server does not blame its file if a layer saves a state of its own', async (t) => {
+longTest('a real server does not blame its file if a layer saves a state of its own', async (t) => {
   const cluster = await prepareCluster(t, { uids: ['A'] });
   const file = join(cluster.directory, 'server.mjs');
   const layer = `(Base) => (${layerWith(starting(SAVES_OWN_STATE))})(Original(Base))`;
@@ -263,7 +264,7 @@ const REAL_SLIPS: readonly [uids: string[], flags: string[], members: string, pr
 ];
 
 for (const [uids, flags, members, problem] of REAL_SLIPS) {
-  test(`a real server stops with ${problem}, and starts again without the layer`, async (t) => {
+  longTest(`a real server stops with ${problem}, and starts again without the layer`, async (t) => {
     const cluster = await prepareCluster(t, { uids, flags });
     const server = cluster.server('A');
     server.file = join(cluster.directory, 'server.mjs');
@@ -285,7 +286,7 @@ for (const [uids, flags, members, problem] of REAL_SLIPS) {
   });
 }
 
-test('a real server saves the name of a server that a layer has since removed', async (t) => {
+longTest('a real server saves the name of a server that a layer has since removed', async (t) => {
   const cluster = await prepareCluster(t, { uids: ['A', 'B'] });
   const server = cluster.server('A');
   server.file = join(cluster.directory, 'server.mjs');

@@ -3,6 +3,7 @@
  * same verdict. With `NEW_SEEDS=1` they add new seeds, and run every case.
  */
 import { test } from 'node:test';
+import { skippingTest } from './extent.ts';
 
 export const hasNewSeeds = process.env['NEW_SEEDS'] === '1';
 
@@ -37,4 +38,4 @@ export function onlyWeeklyUnless<T>(cases: Iterable<T>, runsAlways: (one: T) => 
 }
 
 /** Declares a slow test that runs only with `NEW_SEEDS=1`. */
-export const weeklyTest = (hasNewSeeds ? test : async () => {}) as typeof test;
+export const weeklyTest = hasNewSeeds ? test : skippingTest('slow: set NEW_SEEDS=1');

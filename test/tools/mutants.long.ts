@@ -12,7 +12,7 @@ const SAMPLE = ['src/composable-paxos.ts', '--sample', hasNewSeeds ? '12' : '4',
 
 test('mutation testing: every sampled mutant is killed, or exempted with a reason', async (t) => {
   const mutate = 'test/tools/mutate/mutate.ts';
-  process.env['PAXOS_TESTS'] = 'npm test'; // a sample of each sweep suffices for these mutants
+  process.env['PAXOS_SAMPLE'] = '1'; // a sample of each sweep suffices for these mutants
   const program = new Program(mutate, SAMPLE);
   const { code, stdout, stderr } = await program.end(LONG_TEST_TIMEOUT_MS);
   t.diagnostic(stdout.split('\n')[0] ?? '');

@@ -21,7 +21,7 @@ async function startRun(t: TestContext, sources: string[], options = {}) {
     writeFileSync(join(bundles, file), `import { suite, test } from 'node:test';\n${source}`);
     return file;
   });
-  const run = { ...defaults, command: 'npm test', files, groups: [files], bundles, ...options };
+  const run = { ...defaults, command: 'npm test', files, groups: [{ files }], bundles, ...options };
   const program = `import { runTests } from "./test/tools/runner/run-tests.ts";
     const run = ${JSON.stringify(run)};
     Object.assign(process.env, run.env);
@@ -56,17 +56,9 @@ test('the report summarises many failures, unless their files were named', async
   assert.match(await reportOf(t, 1, [failing], { isNamed: true, hasFolder: true }), /and 2 more/);
 });
 
-test("a run ends after the protocol's tests only if one of them fails", async (t) => {
-  const options = { protocolGroups: [['1.mjs']], groups: [['2.mjs']] };
-  const failing = (name: string) => `test('${name}', () => { throw Error(); });`;
-  const run = await startRun(t, [failing('one') + failing('two'), failing('other')], options);
-  const { code, stdout } = await run.end();
-  assert.equal(code, 1);
-  assert.match(stdout, /^✖ two$.*^stopped: /ms);
-  assert.doesNotMatch(stdout, /✖ other/);
-  assert.match(await reportOf(t, 1, [PASSING, failing('other')], options), /✖ other/);
+test('the report names the command that rewrites a stale file', async (t) => {
   const stale = `test('stale', () => { throw Object.assign(Error(), { code: 'STALE_FILE' }); });`;
-  assert.match(await reportOf(t, 1, [stale, PASSING], options), /^ℹ tests 2$/m);
+  assert.match(await reportOf(t, 1, [stale, PASSING]), /run: npm run rewrite/);
 });
 
 test('the report lists the tests of named files, and why a test was skipped', async (t) => {
@@ -78,7 +70,7 @@ test('the report lists the tests of named files, and why a test was skipped', as
 
 test('the report lists the slowest files, the slowest first', async (t) => {
   const slow = `test('waits', () => new Promise((resolve) => setTimeout(resolve, 4000)));`;
-  const options = { groups: [['1.mjs'], ['2.mjs'], ['3.mjs']], listedSlowest: 2 };
+  const options = { groups: [1, 2, 3].map((n) => ({ files: [`${n}.mjs`] })), listedSlowest: 2 };
   const report = await reportOf(t, 0, [PASSING, slow, PASSING], options);
   assert.match(report, /^slowest files:\n(?: +\d+ s {2}\d\.mjs\n){2}\n/m);
   const seconds = Array.from(report.matchAll(/^ +(\d+) s /gm), ([, time]) => Number(time));

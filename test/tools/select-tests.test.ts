@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { temporaryDirectory } from '../support/processes.ts';
 import { PROJECT } from '../support/project.ts';
+import { isForLearners } from './learner-tests.ts';
 import { selectTests } from './select-tests.ts';
 import { findTestFiles } from './test-files.ts';
 
@@ -58,9 +59,11 @@ test('selectTests finds the stories for a core file or a story, and the checks o
   }
 });
 
-test('selectTests adds to the long tests every file that npm test only samples', () => {
-  const sampled = findTestFiles('.test.ts').filter((file) =>
-    /\b(?:quickOrLong|quickSample|longTest)\(/.test(readFileSync(join(PROJECT, file), 'utf8')),
+test('selectTests adds to the long tests every file that npm test samples or leaves out', () => {
+  const isSampled = (file: string) =>
+    /\b(?:quickOrLong|quickSample|longTest)\(/.test(readFileSync(join(PROJECT, file), 'utf8'));
+  const others = findTestFiles('.test.ts').filter(
+    (file) => isSampled(file) || !isForLearners(file),
   );
-  assert.deepEqual(selectTests('.long.ts', []), [...findTestFiles('.long.ts'), ...sampled]);
+  assert.deepEqual(selectTests('.long.ts', []), [...findTestFiles('.long.ts'), ...others]);
 });

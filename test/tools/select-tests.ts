@@ -6,6 +6,7 @@ import { Command } from 'commander';
 import { Failure } from '../../src/io/cli/failure.ts';
 import { parseArguments } from '../../src/io/cli/program.ts';
 import { PROJECT } from '../support/project.ts';
+import { isForLearners } from './learner-tests.ts';
 import { findTestFiles, importGraph, type TestSuffix } from './test-files.ts';
 
 const COMMANDS = { '.test.ts': 'npm test', '.long.ts': 'npm run test:long' } as const;
@@ -73,13 +74,16 @@ export function selectTests(
   return [...new Set(files)];
 }
 
-/** Returns the files that a command runs. The long tests include those that `npm test` samples. */
+/** Returns the files that a command runs. The long tests include all that `npm test` cuts short. */
 function allTests(suffix: TestSuffix, root: string): string[] {
   const quick = findTestFiles('.test.ts', root);
   if (suffix === '.test.ts') return quick;
   const graph = importGraph(root, quick);
   const isSampled = (file: string) => graph[file]?.imports.some(({ path }) => path === EXTENT);
-  return [...findTestFiles(suffix, root), ...quick.filter(isSampled)];
+  return [
+    ...findTestFiles(suffix, root),
+    ...quick.filter((file) => !isForLearners(file) || isSampled(file)),
+  ];
 }
 
 function testsOf(path: string, all: readonly string[], root: string): readonly string[] {

@@ -12,8 +12,8 @@ import { build, type Plugin } from 'esbuild';
 import { serverClassesPlugin } from '../../../src/io/browser/server-classes.ts';
 import { Failure } from '../../../src/io/cli/failure.ts';
 import { removeTree } from '../../../src/io/cli/remove-tree.ts';
-import { groupTests, transitiveImports } from '../test-groups.ts';
 import { applyMutant, type Mutant } from './mutants.ts';
+import { groupTests, transitiveImports } from './test-groups.ts';
 import type { Job, JobResult } from './test-runner.ts';
 
 export const PROJECT = join(import.meta.dirname, '..', '..', '..');

@@ -38,7 +38,7 @@ export class Report {
   readonly #failures: TestFailure[] = [];
   readonly #staleFiles: string[] = [];
   readonly #skippedByReason = new Map<string, string[]>();
-  readonly #counts = new Map<string, number>();
+  readonly #counts: string[] = [];
   /** The file of the current test, and the names of its suites and itself. */
   #file = '';
   #names: string[] = [];
@@ -63,14 +63,14 @@ export class Report {
   }
 
   /** Whether a test has failed, other than for a stale file. */
-  get hasFailures(): boolean {
+  get #hasFailures(): boolean {
     return this.#failures.length > 0;
   }
 
   /** Shows the progress: in a terminal on one line, otherwise on a new line now and then. */
   showProgress(files: number, tests: number, seconds: number): void {
     const line = `${files} of ${this.#selection.files.length} files, ${tests} tests, ${seconds} s`;
-    const hint = this.hasFailures ? ' (Ctrl-C shows the failures now)' : '';
+    const hint = this.#hasFailures ? ' (Ctrl-C shows the failures now)' : '';
     if (IS_TERMINAL) process.stdout.write(ERASE_LINE + line + hint);
     else if (seconds % PIPED_PROGRESS_SECONDS === 0) print(line);
   }
@@ -84,13 +84,13 @@ export class Report {
     print('', 'slowest files:', ...lines);
   }
 
-  /** Prints the result. The counts leave out a stage that was interrupted. */
+  /** Prints the result. An interrupted run has no counts. */
   close(): void {
     for (const [reason, names] of this.#skippedByReason) {
       const others = names.length > 1 ? `, and ${names.length - 1} more` : '';
       print(`skipped (${reason}): ${names[0]}${others}`);
     }
-    if (this.hasFailures) this.#printFailures();
+    if (this.#hasFailures) this.#printFailures();
     if (this.#staleFiles.length > 0) {
       print(red('\n✖ stale files, each with its first difference (- stored, + now):'));
       print(
@@ -98,14 +98,14 @@ export class Report {
         'If you meant to change these, run: npm run rewrite',
       );
     }
-    print('', ...Array.from(this.#counts, ([name, count]) => `ℹ ${name} ${Math.round(count)}`));
+    print('', ...this.#counts);
   }
 
-  /** Adds a count of Node, such as `pass 12`, to that of an earlier stage. Prints other text. */
+  /** Keeps a count of Node, such as `pass 12`, for the end. Prints other text. */
   #addCount(message: string): void {
     const [, name, count] = /^(\w+) ([\d.]+)$/.exec(message) ?? [];
     if (name === undefined) print(`ℹ ${message}`);
-    else this.#counts.set(name, (this.#counts.get(name) ?? 0) + Number(count));
+    else this.#counts.push(`ℹ ${name} ${Math.round(Number(count))}`);
   }
 
   #addResult({ name: ownName, nesting, skip, isSuite, durationMs, error }: TestEvent): void {

@@ -13,21 +13,14 @@ import { PROJECT } from '../../support/project.ts';
 import { TEST_TIMEOUT_MS } from '../../support/timeouts.ts';
 import type { Selection } from '../select-tests.ts';
 import { Report, type TestEvent } from './report.ts';
-import { TestProcess } from './test-process.ts';
+import { type TestGroup, TestProcess } from './test-process.ts';
 
 const POLL_MS = 1_000;
 const EXIT_INTERRUPTED = 130;
-const PROTOCOL_FAILED =
-  "stopped: the protocol's own tests fail. To run all tests anyway: npm test -- test";
 
 export interface TestRun {
-  /** The selected files, as one list for each process. */
-  readonly groups: readonly (readonly string[])[];
-  /**
-   * The protocol's own tests, which run before `groups`. If one fails, the run ends: hundreds of
-   * other tests would fail for the same reason, many only after a long wait.
-   */
-  readonly protocolGroups?: TestRun['groups'];
+  /** The selected files, as one group for each process. */
+  readonly groups: readonly TestGroup[];
   /** Returns the absolute path from which a test file is loaded. */
   readonly locate: (file: string) => string;
   /** The directory of the compiled programs. */
@@ -42,13 +35,20 @@ export interface TestRun {
   readonly listedSlowest?: number;
 }
 
+/** Deals `*.test.ts` files out to at most `count` processes, which run a sample of each sweep. */
+export function shareProcesses(files: readonly string[], count: number): TestGroup[] {
+  return Array.from({ length: Math.min(count, files.length) }, (_, group) => ({
+    files: files.filter((_file, index) => index % count === group),
+    isSample: true,
+  }));
+}
+
 /** Runs the tests, prints the report, and sets the exit code. */
 export async function runTests(selection: Selection, run: TestRun): Promise<void> {
   const report = new Report(selection);
-  const { protocolGroups = [], groups } = run;
-  const processes = [...protocolGroups, ...groups].map((files, index) => {
+  const processes = run.groups.map((group, index) => {
     const name = `tests-${String(index).padStart(3, '0')}.mjs`; // Node starts them in name order
-    return new TestProcess(join(run.bundles, name), files, run.locate);
+    return new TestProcess(join(run.bundles, name), group, run.locate);
   });
   process.once('SIGINT', () => {
     report.close();
@@ -56,37 +56,28 @@ export async function runTests(selection: Selection, run: TestRun): Promise<void
     process.exit(EXIT_INTERRUPTED);
   });
 
-  let node: ChildProcess;
+  const node = startNodeRunner(processes, run, report);
   const killAll = () => signalChild(node, 'SIGKILL');
-  const runStage = async (stage: readonly TestProcess[]) => {
-    if (stage.length === 0) return;
-    node = startNodeRunner(stage, run, selection, report);
-    const [code] = await once(node, 'close');
-    killAll(); // a killed test may have left children
-    process.exitCode ||= code ?? 1;
-  };
   const timer = supervise(killAll, processes, run.deadlineMs, report);
-  await runStage(processes.slice(0, protocolGroups.length));
-  const hasProtocolFailed = report.hasFailures;
-  if (!hasProtocolFailed) await runStage(processes.slice(protocolGroups.length));
+  const [code] = await once(node, 'close');
+  killAll(); // a killed test may have left children
+  process.exitCode = code ?? 1;
   clearInterval(timer);
   const byTime = processes.toSorted((a, b) => b.runningMs - a.runningMs);
   report.showSlowest(byTime.slice(0, run.listedSlowest ?? 0));
   report.close();
-  if (hasProtocolFailed) console.log(PROTOCOL_FAILED);
 }
 
 /** Starts `node --test` on these processes, and passes its events to the report. */
 function startNodeRunner(
   processes: readonly TestProcess[],
   run: TestRun,
-  selection: Selection,
   report: Report,
 ): ChildProcess {
   const flags = [...run.nodeFlags, '--test', '--test-reporter=./test/tools/runner/reporter.mjs'];
   const node = spawnGroup(process.execPath, [...flags, ...processes.map(({ script }) => script)], {
     cwd: PROJECT,
-    env: { ...testEnvironment(), PAXOS_BUNDLES: run.bundles, PAXOS_TESTS: selection.command },
+    env: { ...testEnvironment(), PAXOS_BUNDLES: run.bundles },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   node.stderr?.pipe(process.stderr);

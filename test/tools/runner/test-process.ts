@@ -18,6 +18,13 @@ interface Activity {
   readonly lastTest: string | null;
 }
 
+/** The test files of one process. */
+export interface TestGroup {
+  readonly files: readonly string[];
+  /** Whether they run only a sample of each sweep: see `support/extent.ts`. */
+  readonly isSample: boolean;
+}
+
 export class TestProcess {
   readonly script: string;
   readonly output: string[] = [];
@@ -33,7 +40,7 @@ export class TestProcess {
   #hasEnded = false;
 
   /** Writes the `script` that loads these test files, each from the path that `locate` returns. */
-  constructor(script: string, files: readonly string[], locate: (file: string) => string) {
+  constructor(script: string, { files, isSample }: TestGroup, locate: (file: string) => string) {
     this.script = script;
     this.files = files;
     this.#paths = files.map(locate);
@@ -41,6 +48,7 @@ export class TestProcess {
       const marker = `import { beginFile } from "${ACTIVITY_URL}"; beginFile("${file}");`;
       return [`data:text/javascript,${encodeURIComponent(marker)}`, pathToFileURL(locate(file))];
     });
+    if (isSample) urls.unshift('data:text/javascript,process.env.PAXOS_SAMPLE=1');
     writeFileSync(script, urls.map((url) => `import "${url}";\n`).join(''));
     writeFileSync(`${script}.log`, '');
   }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../support/processes.ts';
+import { temporaryDirectory } from '../../support/processes.ts';
 import { groupTests } from './test-groups.ts';
 
 test('groupTests decides by imports, not by strings, which test files wait for I/O', (t) => {

@@ -1,7 +1,7 @@
 /** Tells the quick test files that only compute from those that wait for I/O. */
 import type { Metafile } from 'esbuild';
-import { PROJECT } from '../support/project.ts';
-import { findTestFiles, importGraph } from './test-files.ts';
+import { PROJECT } from '../../support/project.ts';
+import { findTestFiles, importGraph } from '../test-files.ts';
 
 /**
  * A test file that imports one of these modules, even indirectly, waits for other processes or
