@@ -15,6 +15,8 @@ export interface LessonFollowUp {
   readonly heading: string;
   /** Set if the lesson shows all possible quorums side by side. */
   readonly hasQuorums?: true;
+  /** The step that introduces the word "quorum". The stage does not use it before. */
+  readonly quorumFromStep?: number;
 }
 
 /** The follow-up of each lesson, keyed by the lesson's name in URLs. */
@@ -23,6 +25,7 @@ export const LESSON_FOLLOW_UPS: Readonly<Record<string, LessonFollowUp>> = {
     goal: 'first-value', // get a value chosen
     section: 'src/docs/tutorial/algorithm.adoc#algorithm',
     heading: 'Two phases',
+    quorumFromStep: 2,
   },
   'a-quorum-is-enough': {
     goal: 'without-one', // get a value chosen while two of five servers hear nothing

@@ -169,9 +169,7 @@ export class Playground {
   /** Returns the picture of the cluster, in which `next` is highlighted. */
   sceneWith(next: InFlightMessage | null): Scene | null {
     const scene = buildScene(this.session, next);
-    // Hide the label "a quorum" until the first lesson has introduced the word.
-    const hidesQuorum =
-      this.lesson?.slug === 'first-round' && !this.lesson.hasMentioned('quorum', this.step);
+    const hidesQuorum = this.step < (this.lesson?.followUp?.quorumFromStep ?? 0);
     return hidesQuorum && scene !== null ? { ...scene, quorumLabel: '' } : scene;
   }
 
@@ -197,11 +195,12 @@ export class Playground {
     const { current } = history;
     if (this.progress === 'reached') return;
     if (lesson !== null) return this.#switchTo({ place: lesson.positionAt(this.step + 1) });
-    if (action === 'step') return this.seek(showNextMoment);
+    if (action === 'step') return void this.seek(showNextMoment);
     if (typeof action !== 'string') {
       const isSolution = this.#selectedMessageName === null && this.#solutionMove !== null;
       const solutionMoveCount = isSolution ? this.moveStarts.length + 1 : current.solutionMoveCount;
-      return this.#recordMove(() => playMove(this.session, action.move), { solutionMoveCount });
+      this.#recordMove(() => playMove(this.session, action.move), { solutionMoveCount });
+      return;
     }
     if (action === 'undo') this.undo();
     if (action === 'undo' || action === 'hint') this.hintsShown += 1;
@@ -210,12 +209,12 @@ export class Playground {
     this.#switchTo({ ...this.#runBefore(current.moveStarts[0]), solutionMoveCount: 0 });
   }
 
-  /** Plays a move. It replaces the rest of the script. */
-  play(move: Move): void {
-    this.#recordMove(() => playMove(this.session, move));
+  /** Plays a move. It replaces the rest of the script. Returns whether it has succeeded. */
+  play(move: Move): boolean {
+    return this.#recordMove(() => playMove(this.session, move));
   }
 
-  /** Takes one step of automatic play. Returns false if there was none to take. */
+  /** Takes one step of automatic play. Returns false if there was none, or if it failed. */
   playAutomatically(autopilot: Autopilot, continuesPress: boolean): boolean {
     const { session, history } = this;
     const before = history.current;
@@ -223,18 +222,21 @@ export class Playground {
       if (session.stage === null) return;
       for (const command of autopilot.next(session.stage)) session.execute(command);
     };
-    if (this.hasScriptAhead) this.seek(showNextMoment, continuesPress);
-    else this.#recordMove(playNext, {}, continuesPress);
-    return history.current !== before && this.notice === '';
+    const hasSucceeded = this.hasScriptAhead
+      ? this.seek(showNextMoment, continuesPress)
+      : this.#recordMove(playNext, {}, continuesPress);
+    return hasSucceeded && history.current !== before;
   }
 
-  /** Lets `go` move the session to another position in its script. */
-  seek(go: (session: StorySession) => void, continuesPress = false): void {
+  /** Lets `go` move the session to another position in its script. Returns false if it throws. */
+  seek(go: (session: StorySession) => void, continuesPress = false): boolean {
     const before = this.session.place;
-    this.#attempt(() => go(this.session));
+    const hasSucceeded = this.#attempt(() => go(this.session));
     const { place } = this.session;
-    if (comparePositions(place, before) === 0) return;
-    this.history.record({ ...this.history.current, place }, continuesPress);
+    if (comparePositions(place, before) !== 0) {
+      this.history.record({ ...this.history.current, place }, continuesPress);
+    }
+    return hasSucceeded;
   }
 
   /** Returns to the position at which the user left the story. */
@@ -290,24 +292,25 @@ export class Playground {
     };
   }
 
-  /** Records the commands that `play` executes as one move. */
-  #recordMove(play: () => void, changes: Partial<Run> = {}, continuesPress = false): void {
+  /** Records the commands that `play` executes as one move. Returns false if it throws. */
+  #recordMove(play: () => void, changes: Partial<Run> = {}, continuesPress = false): boolean {
     const { session, history } = this;
     const before = session.script;
     let start = 0;
     // If the shown command cannot be split, `executedItems` moves on, and throws.
-    this.seek(() => {
+    const canSplit = this.seek(() => {
       start = session.executedItems().length;
     });
-    if (this.notice !== '') return;
-    this.#attempt(() => {
+    if (!canSplit) return false;
+    const hasSucceeded = this.#attempt(() => {
       if (start >= MAX_SCRIPT_LENGTH) throw new Error('This run is too long: start a new one.');
       play();
     });
     const { script, place } = session;
-    if (script === before) return;
+    if (script === before) return hasSucceeded;
     const moveStarts = [...this.moveStarts, start];
     history.record({ ...history.current, script, place, moveStarts, ...changes }, continuesPress);
+    return hasSucceeded;
   }
 
   #switchTo(changes: Partial<Run>): void {
@@ -318,11 +321,11 @@ export class Playground {
   /** Moves the session to the history's current run. */
   #show(): void {
     const { script, place } = this.history.current;
-    this.#attempt(() => this.session.switchTo(script, place));
+    const hasSucceeded = this.#attempt(() => this.session.switchTo(script, place));
     if ((this.lesson?.slug ?? null) === null) return;
     // The project's lessons must open even if a reader has edited the servers' code.
     const command = script[this.session.place.itemCount]?.text;
-    const failure = this.notice === '' ? null : `"${command}" fails: ${this.notice}`;
+    const failure = hasSucceeded ? null : `"${command}" fails: ${this.notice}`;
     const misfit = failure ?? findMisfit(this.session)?.why;
     if (misfit === undefined) return;
     this.notice =
@@ -330,14 +333,16 @@ export class Playground {
       'The picture shows what the code does; the text may be wrong.';
   }
 
-  /** Runs an action. If it throws, its error becomes the notice. */
-  #attempt(action: () => void): void {
+  /** Runs an action. If it throws, its error becomes the notice, and the result is false. */
+  #attempt(action: () => void): boolean {
     this.notice = '';
     this.#selectedMessageName = null;
     try {
       action();
+      return true;
     } catch (error) {
       this.notice = error instanceof Error ? error.message : String(error);
+      return false;
     }
   }
 }

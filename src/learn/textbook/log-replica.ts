@@ -12,12 +12,14 @@ export const HEARTBEAT_MS = 250;
 /** A server campaigns after one to two times this long without a message from the leader. */
 export const ELECTION_MS = 2_000;
 
+export type TimerKind = 'heartbeat' | 'election';
+
 export interface LogEnvironment {
   /** Returns only once the changes would survive a power cut. */
   save(changes: SavedState): void;
   send(to: Uid, message: Message): void;
   reply(to: ClientAddress, message: Reply): void;
-  after(delayMs: number, callback: () => void): Timer;
+  after(delayMs: number, callback: () => void, kind: TimerKind): Timer;
   random(): number;
   /** Called whenever the log may have changed. */
   onChange(): void;
@@ -58,7 +60,7 @@ export class LogReplica {
   /** A candidate repeats its prepare, a leader sends a heartbeat, and a follower sends nothing. */
   #beat(): void {
     this.#turn(this.log.isCampaigning ? this.#prepare : this.log.heartbeat());
-    this.#environment.after(HEARTBEAT_MS, () => this.#beat());
+    this.#environment.after(HEARTBEAT_MS, () => this.#beat(), 'heartbeat');
   }
 
   /** Each server draws its timeout from a range of its own, so two seldom campaign at once. */
@@ -66,12 +68,15 @@ export class LogReplica {
     const rank = this.#uids.indexOf(this.log.uid);
     const jitter = (rank + this.#environment.random()) / this.#uids.length;
     this.#electionTimer?.cancel();
-    this.#electionTimer = this.#environment.after(ELECTION_MS * (1 + jitter), () => {
-      this.#restartElectionTimer();
-      if (this.log.isLeading || this.log.isCampaigning) return;
-      this.#prepare = this.log.campaign();
-      this.#turn(this.#prepare);
-    });
+    const timeoutMs = ELECTION_MS * (1 + jitter);
+    this.#electionTimer = this.#environment.after(timeoutMs, () => this.#onTimeout(), 'election');
+  }
+
+  #onTimeout(): void {
+    this.#restartElectionTimer();
+    if (this.log.isLeading || this.log.isCampaigning) return;
+    this.#prepare = this.log.campaign();
+    this.#turn(this.#prepare);
   }
 
   #turn(outgoing: Outgoing): void {

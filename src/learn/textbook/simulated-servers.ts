@@ -9,7 +9,7 @@ import { ReplacedFile, SAVE_STEPS } from '../../simulator/world/disk.ts';
 import { Network } from '../../simulator/world/network.ts';
 import { TrueTime } from '../../simulator/world/true-time.ts';
 import type { Packet } from './cluster.ts';
-import { LogReplica } from './log-replica.ts';
+import { LogReplica, type TimerKind } from './log-replica.ts';
 import { RunChecks } from './run-checks.ts';
 import type { LogServer, SavedState } from './textbook-log.ts';
 
@@ -44,7 +44,7 @@ export abstract class SimulatedServers {
   /** Called before each step of a save. It may throw, to interrupt the save. */
   protected beforeSaveStep(): void {}
 
-  protected setTimer(_uid: Uid, delayMs: number, action: () => void): Timer {
+  protected setTimer(_uid: Uid, delayMs: number, action: () => void, _kind: TimerKind): Timer {
     return this.time.setTimer(delayMs, action);
   }
 
@@ -64,10 +64,12 @@ export abstract class SimulatedServers {
       },
       send: (to, message) => this.send({ from: uid, to, message }),
       reply: (to, message) => this.reply(uid, to, message),
-      after: (delayMs, callback) =>
-        this.setTimer(uid, delayMs, () => {
+      after: (delayMs, callback, kind) => {
+        const expire = () => {
           if (this.replicas.get(uid) === replica) this.turn(uid, callback);
-        }),
+        };
+        return this.setTimer(uid, delayMs, expire, kind);
+      },
       random: () => this.random(uid),
       onChange: () => {},
     });

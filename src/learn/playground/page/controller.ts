@@ -75,8 +75,7 @@ export class Controller {
   /** Plays a move. Automatic play goes on. */
   play(move: Move, onSuccess = () => {}): void {
     this.afterReplay(() => {
-      this.playground.play(move);
-      if (this.playground.notice === '') onSuccess();
+      if (this.playground.play(move)) onSuccess();
       this.#display.render();
     });
   }
@@ -135,17 +134,23 @@ export class Controller {
       // A move of the user's in between is a press of its own.
       const hasPlayed = playground.playAutomatically(autopilot, history.current === lastRun);
       lastRun = history.current;
-      const event = findStopEvent(session.events.slice(before.events), this.stopConditions);
-      if (event !== null)
-        playground.notice = `paused: ${event.stop} event at server ${event.server}`;
-      if (session.moment.violations > before.violations && this.stopConditions.has('violation')) {
-        playground.notice = 'paused: an invariant is violated';
-      }
-      if (!hasPlayed || playground.notice !== '') this.playback.pause();
+      const reason = this.#reasonToPause(before);
+      if (reason !== null) playground.notice = `paused: ${reason}`;
+      if (!hasPlayed || reason !== null) this.playback.pause();
       this.#display.refresh();
       return (session.stage?.nowMs ?? 0) - (before.cluster?.nowMs ?? 0);
     });
     this.#display.render();
+  }
+
+  /** Returns the stop condition that has occurred since the moment `before`, in words, or null. */
+  #reasonToPause(before: StorySession['moment']): string | null {
+    const { moment, events } = this.playground.session;
+    if (moment.violations > before.violations && this.stopConditions.has('violation')) {
+      return 'an invariant is violated';
+    }
+    const event = findStopEvent(events.slice(before.events), this.stopConditions);
+    return event && `${event.stop} event at server ${event.server}`;
   }
 
   /** Searches for a run in which the cluster's broken rule violates an invariant, and opens it. */

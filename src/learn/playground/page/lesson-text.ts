@@ -22,7 +22,7 @@ export function lessonTextView(
 ): Child[] {
   const { step, session, progress } = playground;
   const { heading, paragraphs } = lesson.pageAt(step);
-  const followUp = LESSON_FOLLOW_UPS[lesson.slug ?? ''];
+  const { followUp } = lesson;
   const quorums = followUp?.hasQuorums ? quorumAttempts(scene, session.events) : [];
   // The quorums stand side by side, to show that each has a server with the chosen value.
   const quorumViews = quorums.map(({ uids, isNow, result }) => {
@@ -76,8 +76,8 @@ export function selectAnswer(app: Controller, index: number): boolean {
 }
 
 /** Renders the exercise that follows a lesson, and the alternative to the main button. */
-function followUpView({ slug }: Lesson, colour: Colour): Child {
-  const goal = GOALS.find(({ name }) => name === LESSON_FOLLOW_UPS[slug ?? '']?.goal);
+function followUpView({ slug, followUp }: Lesson, colour: Colour): Child {
+  const goal = GOALS.find(({ name }) => name === followUp?.goal);
   if (slug === null || goal === undefined) return null;
   const slugs = Object.keys(LESSON_FOLLOW_UPS);
   const next = slugs[slugs.indexOf(slug) + 1];

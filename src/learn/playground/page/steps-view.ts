@@ -2,7 +2,7 @@
 /** Renders the bar of buttons: Back or Undo, the main button, and the user's own moves. */
 
 import { escapeStoryValue } from '../../../simulator/stories/escaping.ts';
-import { fragmentAfterGoal, LESSON_FOLLOW_UPS } from '../lesson-follow-ups.ts';
+import { fragmentAfterGoal } from '../lesson-follow-ups.ts';
 import { WAIT } from '../moves.ts';
 import { runningServers } from '../next-move.ts';
 import type { Playground } from '../playground.ts';
@@ -23,7 +23,7 @@ const NEXT_LABELS: Readonly<Record<string, string>> = {
 export function nextPage({ lesson, goal }: Playground): { label: string; url: string } {
   const bookUrl = returnUrl();
   if (bookUrl !== null) return { label: RETURN_LABEL, url: bookUrl };
-  const exercise = LESSON_FOLLOW_UPS[lesson?.slug ?? '']?.goal;
+  const exercise = lesson?.followUp?.goal;
   if (exercise !== undefined) return { label: 'Try the exercise', url: `#exercise=${exercise}` };
   if (goal === null) return { label: 'Learn how it works', url: '#lesson=first-round' };
   const fragment = fragmentAfterGoal(goal.name);

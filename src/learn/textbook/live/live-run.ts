@@ -6,13 +6,13 @@ import { RELIABLE_NETWORK } from '../../../simulator/world/network.ts';
 import { hashNumbers } from '../../../simulator/world/random.ts';
 import { formatId } from '../../../trace/text-providers.ts';
 import type { Packet } from '../cluster.ts';
-import { ELECTION_MS, type LogReplica } from '../log-replica.ts';
+import type { LogReplica, TimerKind } from '../log-replica.ts';
 import { Harm } from '../run-checks.ts';
 import { SimulatedServers } from '../simulated-servers.ts';
 import type { LogServer, Slot } from '../textbook-log.ts';
+import type { Action, Drop } from './action.ts';
 import { CLIENT_INTERVAL_MS, LiveClient, type LiveRequest } from './client.ts';
 import { Commentary } from './commentary.ts';
-import type { Action } from './saved-run.ts';
 import { type Flight, LATENCY_MS, slotOf, Traffic } from './traffic.ts';
 
 export type Role = 'down' | 'follower' | 'candidate' | 'leader';
@@ -103,53 +103,49 @@ export class LiveRun extends SimulatedServers {
     this.time.runUntil(untilMs);
   }
 
-  /** Performs a valid action. One that does not apply, such as killing a dead server, is ignored. */
+  /** Performs an action. One that does not apply, such as killing a dead server, is ignored. */
   act(action: Action): void {
-    const [verb, uid = '', ...words] = action.split(' ');
-    const [second = '', third = '', fourth = ''] = words;
     const { commentary } = this;
-    const peers = second === '' ? this.uids.filter((peer) => peer !== uid) : words;
-    switch (verb) {
+    switch (action.verb) {
       case 'kill':
-        if (!this.isRunning(uid)) break;
-        commentary.tellKill(uid);
-        this.cutPower(uid, 0);
+        if (!this.isRunning(action.uid)) break;
+        commentary.tellKill(action.uid);
+        this.cutPower(action.uid, 0);
         break;
       case 'restart':
-        if (this.isRunning(uid)) break;
-        this.start(uid);
-        commentary.tellRestart(uid);
+        if (this.isRunning(action.uid)) break;
+        this.start(action.uid);
+        commentary.tellRestart(action.uid);
         break;
       case 'elect':
         commentary.isElectionForced = true;
-        this.electionTimers.get(uid)?.expire();
+        this.electionTimers.get(action.uid)?.expire();
         commentary.isElectionForced = false;
         break;
       case 'cut':
-      case 'isolate':
       case 'heal':
-      case 'reconnect':
-        this.#setCut(uid, peers, verb === 'cut' || verb === 'isolate');
+        this.#setCut(action.uid, action.peers, action.verb === 'cut');
         break;
-      case 'submit':
-        this.#submit(uid, second);
-        break;
-      case 'drop': {
-        const [dropped] = this.#traffic.drop(this.nowMs, ({ from, to, message }) => {
-          const isOfKind = message.type === third && slotOf(message) === Number(fourth);
-          return from === uid && to === second && isOfKind;
-        });
-        if (dropped !== undefined) commentary.tellDrop(dropped);
+      case 'isolate':
+      case 'reconnect': {
+        const peers = this.uids.filter((peer) => peer !== action.uid);
+        this.#setCut(action.uid, peers, action.verb === 'isolate');
         break;
       }
+      case 'submit':
+        this.#submit(action.uid, action.value);
+        break;
+      case 'drop':
+        this.#drop(action);
+        break;
       case 'lose':
-        this.#lostUntilMs.set(`${uid} ${Number(second)}`, this.nowMs + Number(third));
+        this.#lostUntilMs.set(`${action.uid} ${action.slot}`, this.nowMs + action.forMs);
         this.#traffic.drop(this.nowMs, (flight) => this.#isInLoss(flight));
-        commentary.tellLoss(uid, Number(second));
+        commentary.tellLoss(action.uid, action.slot);
         break;
       case 'client':
-        this.client.isOn = uid === 'on';
-        commentary.tellClient(this.client.isOn);
+        this.client.isOn = action.isOn;
+        commentary.tellClient(action.isOn);
     }
     this.#addStop();
     this.#noteChange();
@@ -182,10 +178,14 @@ export class LiveRun extends SimulatedServers {
     return hashNumbers(uid.charCodeAt(0), Math.floor(this.nowMs), 0, 0);
   }
 
-  protected override setTimer(uid: Uid, delayMs: number, action: () => void): Timer {
-    const timer = super.setTimer(uid, delayMs, action);
-    const isElectionTimer = delayMs >= ELECTION_MS;
-    if (!isElectionTimer) return timer;
+  protected override setTimer(
+    uid: Uid,
+    delayMs: number,
+    action: () => void,
+    kind: TimerKind,
+  ): Timer {
+    const timer = super.setTimer(uid, delayMs, action, kind);
+    if (kind !== 'election') return timer;
     // The action restarts the timer, which cancels it.
     const times = { startMs: this.nowMs, endMs: this.nowMs + delayMs };
     this.electionTimers.set(uid, { ...times, expire: action });
@@ -237,6 +237,14 @@ export class LiveRun extends SimulatedServers {
     this.network.setCuts(this.#cuts);
     this.#traffic.drop(this.nowMs, ({ from, to }) => this.network.isCut(from, to));
     this.commentary.tellCut(uid, peers, isCut);
+  }
+
+  #drop({ uid, to, type, slot }: Drop): void {
+    const [dropped] = this.#traffic.drop(this.nowMs, (flight) => {
+      const isOfKind = flight.message.type === type && slotOf(flight.message) === slot;
+      return flight.from === uid && flight.to === to && isOfKind;
+    });
+    if (dropped !== undefined) this.commentary.tellDrop(dropped);
   }
 
   #isInLoss({ from, message }: Packet): boolean {

@@ -7,20 +7,8 @@
  * messages of `LogReplica`, and the constants of `live-run.ts`, `traffic.ts` and `client.ts`.
  */
 import { abridge } from '../../../validation/mismatch.ts';
+import { type Action, formatAction, parseAction } from './action.ts';
 import { isRuleName, type RuleName } from './rules.ts';
-
-/**
- * What the reader or a script does, as words:
- *
- * - `kill A`, `restart A`; `elect A` lets A's election timer run out.
- * - `cut A B`, `heal A B C`, with one or more peers; `isolate A` and `reconnect A`
- *   do that to all of A's connections.
- * - `submit A plum` sends one command to A, once.
- * - `drop A B accept 4` drops those messages in flight. A message without a slot has slot 0.
- * - `lose A 4 1500` drops A's accepts for slot 4, now and for the next 1,500 ms.
- * - `client off`, `client on`.
- */
-export type Action = string;
 
 export interface Move {
   /** Simulated time, in whole milliseconds. The move follows all events of that time. */
@@ -52,7 +40,7 @@ export function formatSavedRun({ serverCount, without, moves, nowMs }: SavedRun)
     `v${VERSION}`,
     `servers:${serverCount}`,
     ...(without === null ? [] : [`without:${without}`]),
-    ...moves.map(({ atMs, action }) => `${atMs}:${action.replaceAll(' ', ':')}`),
+    ...moves.map(({ atMs, action }) => `${atMs}:${formatAction(action).replaceAll(' ', ':')}`),
     `at:${nowMs}ms`,
   ].join('/');
 }
@@ -76,32 +64,17 @@ export function parseSavedRun(text: string): SavedRun {
     throw damaged(`removes the unknown rule "${abridge(without)}"`);
   }
   const serverCount = count === '3' ? 3 : 5;
-  const moves = list.split('/').slice(1).map(parseMove);
-  const invalid = moves.find(({ atMs, action }, index) => {
-    return !isAction(action, serverCount) || atMs < (moves[index - 1]?.atMs ?? 0);
-  });
-  if (invalid !== undefined) throw damaged(`has the invalid move "${abridge(invalid.action)}"`);
+  const moves: Move[] = [];
+  for (const move of list.split('/').slice(1)) {
+    const [time, ...words] = move.split(':');
+    const [atMs, action] = [Number(time), parseAction(words.join(' '), serverCount)];
+    if (action === null || atMs < (moves.at(-1)?.atMs ?? 0)) {
+      throw damaged(`has the invalid move "${abridge(words.join(' '))}"`);
+    }
+    moves.push({ atMs, action });
+  }
   if (moves.length > MAX_MOVES || Math.max(Number(now), moves.at(-1)?.atMs ?? 0) > MAX_RUN_MS) {
     throw damaged(`exceeds ${MAX_MOVES} moves or ${MAX_RUN_MS} ms`);
   }
   return { serverCount, without, moves, nowMs: Number(now) };
-}
-
-function parseMove(text: string): Move {
-  const [time, ...words] = text.split(':');
-  return { atMs: Number(time), action: words.join(' ') };
-}
-
-function isAction(action: string, serverCount: number): boolean {
-  const uid = serverCount === 3 ? '[A-C]' : '[A-E]';
-  const type = '(?:prepare|promise|nack|accept|accepted|commit|behind)';
-  const forms = [
-    `(?:kill|restart|elect|isolate|reconnect) ${uid}`,
-    `(?:cut|heal) (${uid})(?: (?!\\1)${uid}){1,4}`,
-    `submit ${uid} [a-z0-9]{1,8}`,
-    `drop ${uid} ${uid} ${type} \\d{1,3}`,
-    `lose ${uid} \\d{1,3} \\d{1,5}`,
-    'client (?:on|off)',
-  ];
-  return new RegExp(`^(?:${forms.join('|')})$`).test(action);
 }

@@ -4,15 +4,16 @@
  * moves, and does not depend on the script.
  */
 import { abridge } from '../../../validation/mismatch.ts';
+import { parseAction } from './action.ts';
 import { NOTE_MS } from './commentary.ts';
 import type { Topic } from './notes.ts';
 import { type BrokenServers, isRuleName, type RuleName } from './rules.ts';
-import type { Action, SavedRun, Setup } from './saved-run.ts';
+import type { SavedRun, Setup } from './saved-run.ts';
 import { LiveSession } from './session.ts';
 import { LATENCY_MS } from './traffic.ts';
 
-/** An action, a wait in milliseconds, or a wait for the next note on a topic. */
-type Step = Action | number | { readonly until: Topic };
+/** An action in its notation, a wait in milliseconds, or a wait for the next note on a topic. */
+type Step = string | number | { readonly until: Topic };
 
 interface Script {
   /** The part that the reader does not see. */
@@ -154,7 +155,11 @@ function record({ before, shown }: Script, setup: Setup, broken: BrokenServers):
 
 function perform(step: Step, session: LiveSession): void {
   const { run } = session;
-  if (typeof step === 'string') return session.act(step);
+  if (typeof step === 'string') {
+    const action = parseAction(step, session.setup.serverCount);
+    if (action === null) throw new Error(`a script has the invalid action "${step}"`);
+    return session.act(action);
+  }
   if (typeof step === 'number') return session.seek(run.nowMs + step);
   const { notes } = run.commentary;
   const [noteCount, limitMs] = [notes.length, run.nowMs + MAX_WAIT_MS];

@@ -1,18 +1,12 @@
 /** A live run that the reader can steer: forwards, backwards, and onto another path. */
 import { HEARTBEAT_MS } from '../log-replica.ts';
 import { LogServer } from '../textbook-log.ts';
+import type { Action } from './action.ts';
 import { NOTE_MS } from './commentary.ts';
 import { LiveRun } from './live-run.ts';
 import type { Topic } from './notes.ts';
 import type { BrokenServers } from './rules.ts';
-import {
-  type Action,
-  MAX_MOVES,
-  MAX_RUN_MS,
-  type Move,
-  type SavedRun,
-  type Setup,
-} from './saved-run.ts';
+import { MAX_MOVES, MAX_RUN_MS, type Move, type SavedRun, type Setup } from './saved-run.ts';
 
 /** The log has no snapshots. A run ends at this slot, well before `MAX_SLOTS`. */
 export const LAST_SLOT = 300;
@@ -143,9 +137,12 @@ export class LiveSession {
     const later = this.#moves.slice(this.#playedCount);
     const { lastSlot } = this.run;
     this.act(action);
-    const shift = (slot: string) => `${Number(slot) + this.run.lastSlot - lastSlot}`;
-    const shifted = later.map((move) => {
-      return { ...move, action: move.action.replace(/(?<=^lose \w )\d+/, shift) };
+    const shift = this.run.lastSlot - lastSlot;
+    const shifted = later.map(({ atMs, action }) => {
+      return {
+        atMs,
+        action: action.verb === 'lose' ? { ...action, slot: action.slot + shift } : action,
+      };
     });
     this.#moves = [...this.#moves, ...shifted].slice(0, MAX_MOVES);
   }
@@ -154,12 +151,12 @@ export class LiveSession {
   get sequel(): SavedRun {
     const { run } = this;
     const leader = run.leader ?? run.uids.find((uid) => run.isRunning(uid));
-    const actions = [
-      ...run.uids.filter((uid) => !run.isRunning(uid)).map((uid) => `kill ${uid}`),
-      ...run.cuts.filter(([a, b]) => a < b).map(([a, b]) => `cut ${a} ${b}`),
-      ...(run.client.isOn ? [] : ['client off']),
-      ...(leader === undefined ? [] : [`elect ${leader}`]),
-    ];
+    const actions: Action[] = [];
+    for (const uid of run.uids) if (!run.isRunning(uid)) actions.push({ verb: 'kill', uid });
+    for (const [uid, peer] of run.cuts)
+      if (uid < peer) actions.push({ verb: 'cut', uid, peers: [peer] });
+    if (!run.client.isOn) actions.push({ verb: 'client', isOn: false });
+    if (leader !== undefined) actions.push({ verb: 'elect', uid: leader });
     return { ...this.setup, moves: actions.map((action) => ({ atMs: 0, action })), nowMs: 0 };
   }
 }

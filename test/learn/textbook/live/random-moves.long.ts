@@ -2,13 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { formatCommand } from '../../../../src/learn/textbook/harm.ts';
+import { type Action, parseAction } from '../../../../src/learn/textbook/live/action.ts';
 import type { LiveRun } from '../../../../src/learn/textbook/live/live-run.ts';
 import type { Note } from '../../../../src/learn/textbook/live/notes.ts';
-import {
-  type Action,
-  formatSavedRun,
-  parseSavedRun,
-} from '../../../../src/learn/textbook/live/saved-run.ts';
+import { formatSavedRun, parseSavedRun } from '../../../../src/learn/textbook/live/saved-run.ts';
 import { LiveSession } from '../../../../src/learn/textbook/live/session.ts';
 import { slotOf } from '../../../../src/learn/textbook/live/traffic.ts';
 import { NO_OP } from '../../../../src/learn/textbook/textbook-log.ts';
@@ -36,7 +33,7 @@ function pickAction(random: Random, run: LiveRun): Action {
   const drops = run.flights.map(({ from, to, message }) => {
     return `drop ${from} ${to} ${message.type} ${slotOf(message)}`;
   });
-  return random.pick([
+  const text = random.pick([
     ...[`kill ${uid}`, `kill ${leader}`, `restart ${down}`, `restart ${down}`, `restart ${down}`],
     ...[`cut ${uid} ${peer}`, `heal ${uid} ${peer}`, `isolate ${leader}`],
     ...[
@@ -50,6 +47,7 @@ function pickAction(random: Random, run: LiveRun): Action {
     drops.length > 0 ? random.pick(drops) : 'client on',
     random.chance(0.3) ? 'client off' : 'client on',
   ]);
+  return parseAction(text, 5) ?? assert.fail(text);
 }
 
 /** Asserts that all that a note says about what is chosen is true of the disks. */

@@ -30,7 +30,9 @@ for (const serverCount of [3, 5] as const) {
     const opening = runOfScript(OPENING_NAME, serverCount, broken);
     for (const commandCount of [0, 1, 3]) {
       const session = new LiveSession(opening, broken);
-      for (let count = 0; count < commandCount; count += 1) session.insert('submit A you');
+      for (let count = 0; count < commandCount; count += 1) {
+        session.insert({ verb: 'submit', uid: 'A', value: 'you' });
+      }
       for (let ms = 0; session.run.commentary.latest.topic !== 'no-op'; ms += FRAME_MS) {
         assert.ok(ms < 40_000, session.run.commentary.latest.sentence);
         session.play(FRAME_MS);

@@ -22,7 +22,7 @@ test('LiveSession keeps later moves when it goes back, until the reader acts', a
   session.seek(1_000);
   assert.deepEqual(stateOf(session.run), before);
   session.seek(500);
-  session.act('submit A you1');
+  session.act({ verb: 'submit', uid: 'A', value: 'you1' });
   session.seek(1_000);
   assert.ok(session.run.isRunning('B'));
 });

@@ -70,7 +70,7 @@ export function headerView(page: Controlled): (Node | null)[] {
       resize,
       {
         label: `${isOn ? 'Stop' : 'Start'} the client`,
-        act: () => page.act(`client ${isOn ? 'off' : 'on'}`),
+        act: () => page.act({ verb: 'client', isOn: !isOn }),
       },
       share,
       ...(isEmbedded()
@@ -166,8 +166,8 @@ export class StepsBar {
   #killOrRestart(): void {
     const { leader } = this.#page.run;
     const down = this.#findServerToRestart();
-    if (leader !== null) this.#page.act(`kill ${leader}`);
-    else if (down !== undefined) this.#page.act(`restart ${down}`);
+    if (leader !== null) this.#page.act({ verb: 'kill', uid: leader });
+    else if (down !== undefined) this.#page.act({ verb: 'restart', uid: down });
   }
 
   #listRules(): MenuEntry[] {

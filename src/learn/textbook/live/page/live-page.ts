@@ -15,10 +15,10 @@ import {
   replaceContentIfChanged,
 } from '../../../playground/ui/dom.ts';
 import { renderFrame, scrollTextTo } from '../../../playground/ui/frame.ts';
+import type { Action } from '../action.ts';
 import type { LiveRun } from '../live-run.ts';
 import { type BrokenServers, RULES } from '../rules.ts';
 import {
-  type Action,
   formatSavedRun,
   isSavedRun,
   parseSavedRun,
@@ -145,8 +145,8 @@ export class LivePage implements Controlled {
   }
 
   submit(uid: Uid): void {
-    const count = this.session.saved.moves.filter(({ action }) => / you\d+$/.test(action)).length;
-    const action = `submit ${uid} you${count + 1}`;
+    const count = this.session.saved.moves.filter(({ action }) => action.verb === 'submit').length;
+    const action: Action = { verb: 'submit', uid, value: `you${count + 1}` };
     if (this.script !== OPENING_NAME) return this.act(action);
     // A first visitor who tries this button should still get to see the takeover.
     this.session.insert(action);

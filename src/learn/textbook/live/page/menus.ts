@@ -6,9 +6,9 @@ import type { StageHandlers } from '../../../playground/stage/stage-view.ts';
 import { type MenuEntry, openMenu } from '../../../playground/ui/dialogs.ts';
 import { h, type Props } from '../../../playground/ui/dom.ts';
 import { describeMessage } from '../../narrator.ts';
+import type { Action, ServerVerb } from '../action.ts';
 import type { LiveRun } from '../live-run.ts';
 import type { Bundle } from '../live-scene.ts';
-import type { Action } from '../saved-run.ts';
 import { type Flight, slotOf } from '../traffic.ts';
 
 /** The page, as its menus see it. */
@@ -39,7 +39,7 @@ export function stageHandlers(page: Actor): StageHandlers {
     connection: (a, b, state) => {
       const verb = state === 'whole' ? 'cut' : 'heal';
       const label = `${verb} the connection between ${a} and ${b}`;
-      return { 'aria-label': label, onclick: () => page.act(`${verb} ${a} ${b}`) };
+      return { 'aria-label': label, onclick: () => page.act({ verb, uid: a, peers: [b] }) };
     },
   };
 }
@@ -58,7 +58,10 @@ function openServerMenu(page: Actor, uid: Uid, anchor: DOMRect): void {
   const { run } = page;
   const role = run.roleOf(uid);
   const { acceptor, learner, nextSlot } = run.server(uid);
-  const entry = (label: string, verb: string) => ({ label, act: () => page.act(`${verb} ${uid}`) });
+  const entry = (label: string, verb: ServerVerb) => ({
+    label,
+    act: () => page.act({ verb, uid }),
+  });
   const cutCount = run.cuts.filter(([from]) => from === uid).length;
   const entries = [
     role === 'down' ? entry('Restart it', 'restart') : entry('Kill it', 'kill'),
@@ -95,14 +98,17 @@ function openMessageMenu(page: Actor, title: string, flights: Bundle['flights'],
     fields.push([nameOf(flight), isLong ? `${text.slice(0, MAX_REPORT_LENGTH)}…` : text]);
   }
   if (flights.length > MAX_LISTED) fields.push(['and', `${flights.length - MAX_LISTED} more`]);
-  const drop = ({ to, message }: Flight) => `drop ${from} ${to} ${message.type} ${slotOf(message)}`;
+  const drop = ({ to, message }: Flight): Action => {
+    return { verb: 'drop', uid: from, to, type: message.type, slot: slotOf(message) };
+  };
   const entries: MenuEntry[] = flights.slice(0, MAX_LISTED).map((flight) => ({
     label: flights.length === 1 ? 'Drop it' : `Drop ${nameOf(flight)}`,
     act: () => page.act(drop(flight)),
   }));
   if (message.type === 'accept' && !isRoutine) {
     const label = `Drop every accept for slot ${message.slot}`;
-    entries.push({ label, act: () => page.act(`lose ${from} ${message.slot} ${LOSS_MS}`) });
+    const lose: Action = { verb: 'lose', uid: from, slot: message.slot, forMs: LOSS_MS };
+    entries.push({ label, act: () => page.act(lose) });
   }
   const close = [{ label: 'Close', act: () => {} }];
   const heading = lostAtMs === null ? title : `${title} (lost)`;
