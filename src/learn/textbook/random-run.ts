@@ -1,92 +1,111 @@
 /** One seeded run of log servers and their clients: first with faults, and then without. */
 import type { Uid } from '../../composable-paxos.ts';
 import type { ClientAddress } from '../../environment.ts';
-import { ClientSession } from '../../layers/clients/session.ts';
+import { ClientSession, type Outcome } from '../../layers/clients/session.ts';
 import type { Reply } from '../../messages.ts';
 import { InjectedCrashError } from '../../simulator/world/injected-faults.ts';
 import { RELIABLE_NETWORK } from '../../simulator/world/network.ts';
 import { Random } from '../../simulator/world/random.ts';
 import type { Packet } from './cluster.ts';
 import type { Request } from './log-clients.ts';
-import { ELECTION_MS, type LogReplica } from './log-replica.ts';
-import { SimulatedServers } from './simulated-servers.ts';
-import { LogServer } from './textbook-log.ts';
+import { HEARTBEAT_MS } from './log-replica.ts';
+import { type Cuts, drawPlan, type Episode, isolate, type RunPlan } from './run-plan.ts';
+import { type Replica, type ServerKind, SimulatedServers } from './simulated-servers.ts';
+import type { Command, Slot } from './textbook-log.ts';
 
-const FAULTS_MS = 60_000;
-/** Enough for an election, and for a client to find the leader after its longest backoff. */
-const RECOVERY_MS = 40_000;
-const CLIENT_COUNT = 8;
-/** All clients together leave room in the log for no-ops and retries. */
-const REQUESTS_PER_CLIENT = 20;
 /** The name by which the network knows the clients. */
 const CLIENTS = '0';
 
-export class RandomRun extends SimulatedServers {
+/** What a random run needs to know of its servers, besides how to run them. */
+export interface TestedKind<R extends Replica> extends ServerKind<R> {
+  /** Returns what a client asks for in its request with this number. Both count from 1. */
+  requestOf(client: number, number: number): string;
+  /** Called when a client has its answer. Throws a `Harm` if a check fails. */
+  checkOutcome?(command: Command, outcome: Outcome): void;
+  /** Returns the last slot that a process has applied, or the last that had an effect. */
+  lastAppliedSlot(replica: R): Slot;
+}
+
+export class RandomRun<R extends Replica> extends SimulatedServers<R> {
   /** Called after each turn of a server. */
-  onTurn: (replica: LogReplica) => void = () => {};
+  onTurn: (replica: R) => void = () => {};
+  onCuts: (cuts: Cuts) => void = () => {};
+  answerCount = 0;
+  readonly #kind: TestedKind<R>;
+  readonly #plan: RunPlan;
   readonly #random: Random;
   readonly #sessions = new Map<string, ClientSession>();
   /** For each client that has its answer, the function that sends its next request. */
   readonly #idleClients: (() => void)[] = [];
-  /** The probability of a crash before each step of a save. */
-  #crashInSave: number;
+  readonly #unanswered = new Set<Command>();
+  #hasFaults = true;
 
-  /** A test may pass a `Server` with a bug in it. */
-  constructor(seed: number, serverCount: number, Server = LogServer) {
-    super(seed, serverCount, Server);
-    this.#random = new Random('textbook log', seed, serverCount);
-    this.#crashInSave = this.#random.pick([0, 0.002, 0.01]);
+  /** A seed stands for the plan that `drawPlan` draws from it. */
+  constructor(kind: TestedKind<R>, planOrSeed: RunPlan | number) {
+    const plan = typeof planOrSeed === 'number' ? drawPlan(planOrSeed, kind.uids) : planOrSeed;
+    super(plan.seed, kind);
+    this.#kind = kind;
+    this.#plan = plan;
+    this.#random = new Random('textbook log', plan.seed, kind.uids.length);
   }
 
   /** Throws a `Harm` if a check fails. */
   run(): void {
-    for (const uid of this.uids) this.start(uid);
-    for (let index = 1; index <= CLIENT_COUNT; index += 1) this.#startClient(index);
-    this.#runWithFaults();
-    this.network.conditions = RELIABLE_NETWORK;
-    this.network.setCuts([]);
-    this.network.filters = [];
-    this.#crashInSave = 0;
-    this.time.runUntil(this.time.nowMs + RECOVERY_MS);
-    this.checks.checkEnd([...this.replicas.values()]);
+    for (const _ of this.events());
   }
 
-  /** Each seed has its own rates. Cuts that keep changing let old leaders live on, and duel. */
-  #runWithFaults(): void {
-    const random = this.#random;
-    this.network.conditions = {
-      drop: random.pick([0, 0.1, 0.3]),
-      duplicate: random.pick([0, 0.1]),
-      minDelayMs: 1,
-      maxDelayMs: random.pick([5, 50, 400]),
-      late: random.pick([0, 0.02, 0.2]),
-      lateMs: 3 * ELECTION_MS,
+  /** Like `run`, but yields before each event, so that the caller can wait for slow servers. */
+  *events(): Generator<void> {
+    const { conditions, clientCount, episodes } = this.#plan;
+    this.network.conditions = conditions;
+    for (const uid of this.uids) this.start(uid);
+    for (let index = 1; index <= clientCount; index += 1) this.#startClient(index);
+    for (const episode of episodes) yield* this.#play(episode);
+    yield* this.#recover();
+  }
+
+  *#play({ cuts, calmMs, burstMs, acceptDrop, crash }: Episode): Generator<void> {
+    this.#setCuts(cuts);
+    yield* this.#runFor(calmMs);
+    const links = isolate(this.uids, this.uids);
+    this.network.filters = [{ types: ['accept'], links, drop: acceptDrop, lateMs: 0 }];
+    this.#wakeClients();
+    yield* this.#runFor(burstMs);
+    this.network.filters = [];
+    if (crash !== null) this.#crash(crash);
+  }
+
+  /** Ends the faults, lets each idle client send a last request, and runs until all is done. */
+  *#recover(): Generator<void> {
+    const { isolated, recoveryMs } = this.#plan;
+    this.#hasFaults = false;
+    this.network.conditions = RELIABLE_NETWORK;
+    this.#setCuts(isolate(isolated, this.uids));
+    this.#wakeClients();
+    const connected = this.uids.filter((uid) => !isolated.includes(uid));
+    const lastAppliedSlotOf = (uid: Uid) => {
+      const replica = this.replicas.get(uid);
+      return replica && this.isRunning(uid) ? this.#kind.lastAppliedSlot(replica) : 0;
     };
-    const crash = random.pick([0, 0.2, 0.6]);
-    const links = this.uids.flatMap((from) => this.uids.map((to) => [from, to] as const));
-    while (this.time.nowMs < FAULTS_MS) {
-      this.network.setCuts(this.#pickCuts());
-      this.network.filters = [];
-      this.time.runUntil(this.time.nowMs + random.below(3 * ELECTION_MS));
-      // A burst that loses accepts, just before the next fault, leaves a log with gaps.
-      const drop = random.pick([0, 0.5, 0.7]);
-      this.network.filters = [{ types: ['accept'], links, drop, lateMs: 0 }];
-      for (const request of this.#idleClients.splice(0)) request();
-      this.time.runUntil(this.time.nowMs + random.powerOfTen(0, 2.7));
-      if (random.chance(crash)) this.#crash(random.pick(this.uids));
+    for (let leftMs = recoveryMs; ; leftMs -= HEARTBEAT_MS) {
+      const progress = new Map(connected.map((uid) => [uid, lastAppliedSlotOf(uid)]));
+      const stuck = this.checks.findStuck([...this.#unanswered], progress);
+      if (stuck === null) return;
+      if (leftMs <= 0) throw stuck;
+      yield* this.#runFor(HEARTBEAT_MS);
     }
   }
 
-  /** Returns a partition into two groups, in which some connections may still cross. */
-  #pickCuts(): (readonly [Uid, Uid])[] {
-    const random = this.#random;
-    const group = this.uids.filter(() => random.chance(0.4));
-    const share = random.pick([0.5, 1, 1]);
-    const isOneWay = random.chance(0.2);
-    const others = this.uids.filter((uid) => !group.includes(uid));
-    const pairs = group.flatMap((a) => others.map((b) => [a, b] as const));
-    const cut = pairs.filter(() => random.chance(share));
-    return isOneWay ? cut : [...cut, ...cut.map(([a, b]) => [b, a] as const)];
+  *#runFor(durationMs: number): Generator<void> {
+    const untilMs = this.time.nowMs + durationMs;
+    do yield;
+    while (this.time.step(untilMs));
+    this.time.runUntil(untilMs);
+  }
+
+  #setCuts(cuts: Cuts): void {
+    this.network.setCuts(cuts);
+    this.onCuts(cuts);
   }
 
   protected send({ from, to, message }: Packet): void {
@@ -101,11 +120,12 @@ export class RandomRun extends SimulatedServers {
     return this.#random.next();
   }
 
-  protected override beforeSaveStep(): void {
-    if (this.#random.chance(this.#crashInSave)) throw new InjectedCrashError();
+  protected override mayCrash(): void {
+    const isCrash = this.#hasFaults && this.#random.chance(this.#plan.crashInSave);
+    if (isCrash) throw new InjectedCrashError();
   }
 
-  protected override turn(uid: Uid, act: (replica: LogReplica) => void): void {
+  protected override turn(uid: Uid, act: (replica: R) => void): void {
     try {
       super.turn(uid, (replica) => {
         act(replica);
@@ -129,27 +149,35 @@ export class RandomRun extends SimulatedServers {
       this.time.later(delayMs, deliver);
   }
 
-  /** Runs the session of `client.ts`, with one request after another until the faults end. */
+  #wakeClients(): void {
+    for (const request of this.#idleClients.splice(0)) request();
+  }
+
+  /** Runs the session of `client.ts`, with one request after another. */
   #startClient(index: number): void {
-    const id = String(index).padStart(16, '0');
-    const session = new ClientSession(id, this.uids, {
+    const address = String(index).padStart(16, '0');
+    const session = new ClientSession(address, this.uids, {
       after: (delayMs, callback) => this.time.setTimer(delayMs, callback),
       send: (to, message) =>
         this.#transmit(null, to, message, () =>
-          this.turn(to, (replica) => replica.receiveFromClient(id, message as Request)),
+          this.turn(to, (replica) => replica.receiveFromClient(address, message as Request)),
         ),
     });
-    this.#sessions.set(id, session);
+    this.#sessions.set(address, session);
     let server = this.#random.pick(this.uids);
     const request = (number: number) => {
-      if (number > REQUESTS_PER_CLIENT || this.time.nowMs > FAULTS_MS) return;
-      const value = `${'abcdefgh'[index - 1]}${number}`;
+      if (number > this.#plan.requestsPerClient) return;
+      const [requestId, value] = [`c${index}-${number}`, this.#kind.requestOf(index, number)];
+      const command = `${requestId} ${value}`;
       const options = { server, timeoutMs: Number.POSITIVE_INFINITY, mayMove: true, reached: 1 };
       this.checks.noteRequest(value);
-      session.inquire({ type: 'request', value }, options, (outcome) => {
-        this.checks.checkOutcome(value, outcome);
+      this.#unanswered.add(command);
+      session.inquire({ type: 'request', requestId, value }, options, (outcome) => {
+        this.#kind.checkOutcome?.(command, outcome);
+        this.#unanswered.delete(command);
+        this.answerCount += 1;
         if (outcome.outcome === 'answered') server = outcome.server;
-        if (this.#random.chance(0.3)) request(number + 1);
+        if (this.#hasFaults && this.#random.chance(0.3)) request(number + 1);
         else this.#idleClients.push(() => request(number + 1));
       });
     };

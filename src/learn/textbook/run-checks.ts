@@ -1,4 +1,5 @@
 /** The checks of a random run. What is really chosen comes from the ledger, not from a server. */
+import type { Uid } from '../../composable-paxos.ts';
 import type { Outcome } from '../../layers/clients/session.ts';
 import { formatCommand } from './harm.ts';
 import { Ledger } from './ledger.ts';
@@ -17,13 +18,30 @@ export class Harm extends Error {
   }
 }
 
+/** A command without an answer, or a server that has not applied all commands. */
+type Waiting = { readonly command: Command } | { readonly laggard: Uid };
+
+/** The faults are over, but the work does not get done. */
+export class Stuck extends Harm {
+  readonly waiting: Waiting;
+
+  constructor(slot: Slot, waiting: Waiting) {
+    const what =
+      'command' in waiting
+        ? `${formatCommand(waiting.command)} gets no answer`
+        : `${waiting.laggard} does not catch up`;
+    super(slot, `After the faults, the log is stuck at slot ${slot}: ${what}.`);
+    this.waiting = waiting;
+  }
+}
+
 export class RunChecks {
   readonly ledger: Ledger;
-  /** For each requested value, whether its client has been answered. */
-  readonly isAnswered = new Map<string, boolean>();
   /** The commands that must take effect: each one in the chosen prefix, once, with its first slot. */
-  readonly #effects = new Map<Command, Slot>();
-  #prefixLength = 0;
+  readonly effects = new Map<Command, Slot>();
+  /** How many slots are chosen, from the first one on and without a gap. */
+  prefixLength = 0;
+  readonly #requested = new Set<string>();
   #decisionCount = 0;
   /** How many slots each process had learned at its last check. */
   readonly #learnedCounts = new WeakMap<LogReplica, number>();
@@ -33,12 +51,12 @@ export class RunChecks {
   }
 
   noteRequest(value: string): void {
-    this.isAnswered.set(value, false);
+    this.#requested.add(value);
   }
 
   /** Checks that a slot chooses one value, and that a server applies a prefix of those values. */
   checkTurn(replica: LogReplica): void {
-    this.#checkDecisions();
+    this.checkDecisions();
     const { uid, learner } = replica.log;
     if (this.#learnedCounts.get(replica) === learner.chosen.size) return;
     this.#learnedCounts.set(replica, learner.chosen.size);
@@ -49,9 +67,9 @@ export class RunChecks {
         `${uid} learns ${formatCommand(command)} in slot ${slot}, where it is not chosen.`,
       );
     }
-    const effects = this.#effects.entries();
+    const effects = this.effects.entries();
     for (const [command, slot] of replica.clients.executed) {
-      const [expected, expectedSlot = this.#prefixLength + 1] = effects.next().value ?? [];
+      const [expected, expectedSlot = this.prefixLength + 1] = effects.next().value ?? [];
       if (command !== expected)
         throw new Harm(expectedSlot, `${uid} applies ${formatCommand(command)} out of turn.`);
       if (slot !== expectedSlot)
@@ -59,53 +77,51 @@ export class RunChecks {
     }
   }
 
-  /** Checks that a confirmed value has taken effect, in the slot that the answer names. */
-  checkOutcome(value: string, outcome: Outcome): void {
-    this.#checkDecisions();
-    const end = this.#prefixLength + 1;
-    if (outcome.outcome !== 'answered')
-      throw new Harm(end, `"${value}" fails: ${outcome.lastWord}.`);
+  /** Checks that a confirmed command has taken effect, in the slot that the answer names. */
+  checkOutcome(command: Command, outcome: Outcome): void {
+    this.checkDecisions();
+    const [end, value] = [this.prefixLength + 1, formatCommand(command)];
+    if (outcome.outcome !== 'answered') throw new Harm(end, `${value} fails: ${outcome.lastWord}.`);
     const { reply, server } = outcome;
-    const slot = this.#effects.get(`${reply.requestId} ${value}`);
-    if (reply.type !== 'chosen' || reply.instanceNumber !== slot) {
-      throw new Harm(
-        slot ?? end,
-        `${server} confirms "${value}" for a slot in which it does not take effect.`,
-      );
-    }
-    this.isAnswered.set(value, true);
+    const slot = this.effects.get(command);
+    if (reply.type === 'chosen' && reply.instanceNumber === slot) return;
+    throw new Harm(
+      slot ?? end,
+      `${server} confirms ${value} for a slot in which it does not take effect.`,
+    );
   }
 
-  /** Checks that after the faults every client has its answer, and every server every command. */
-  checkEnd(replicas: readonly LogReplica[]): void {
-    const stuck = (slot: Slot, what: string) =>
-      new Harm(slot, `After the faults, the log is stuck at slot ${slot}: ${what}.`);
-    for (const [value, isAnswered] of this.isAnswered) {
-      if (!isAnswered) throw stuck(this.#prefixLength + 1, `"${value}" gets no answer`);
-    }
-    const laggard = replicas.find(({ clients }) => clients.executed.size < this.#effects.size);
-    if (laggard === undefined) return;
-    throw stuck(laggard.log.learner.commitIndex + 1, `${laggard.log.uid} does not catch up`);
+  /**
+   * Returns null if no command is `unanswered`, and every server has applied every command.
+   * `progress` has the last slot that each server has applied.
+   */
+  findStuck(unanswered: readonly Command[], progress: ReadonlyMap<Uid, Slot>): Stuck | null {
+    const [command] = unanswered;
+    if (command !== undefined) return new Stuck(this.prefixLength + 1, { command });
+    const lastSlot = [...this.effects.values()].at(-1) ?? 0;
+    const [laggard, slot = 0] = [...progress].find(([, applied]) => applied < lastSlot) ?? [];
+    return laggard === undefined ? null : new Stuck(slot + 1, { laggard });
   }
 
-  #checkDecisions(): void {
+  /** Checks the ledger's new decisions, and extends the chosen prefix. */
+  checkDecisions(): void {
     const { ledger } = this;
     for (const { slot, value } of ledger.decisions.slice(this.#decisionCount)) {
       const values = ledger.valuesIn(slot).map(formatCommand);
       if (values.length > 1) {
         throw new Harm(slot, `Two values are chosen in slot ${slot}: ${values.join(' and ')}.`);
       }
-      if (value !== NO_OP && !this.isAnswered.has(clientValue(value))) {
+      if (value !== NO_OP && !this.#requested.has(clientValue(value))) {
         throw new Harm(slot, `${formatCommand(value)} is chosen, but no client has sent it.`);
       }
     }
     this.#decisionCount = ledger.decisions.length;
     for (;;) {
-      const [command] = ledger.valuesIn(this.#prefixLength + 1);
+      const [command] = ledger.valuesIn(this.prefixLength + 1);
       if (command === undefined) return;
-      this.#prefixLength += 1;
-      if (command === NO_OP || this.#effects.has(command)) continue;
-      this.#effects.set(command, this.#prefixLength);
+      this.prefixLength += 1;
+      if (command === NO_OP || this.effects.has(command)) continue;
+      this.effects.set(command, this.prefixLength);
     }
   }
 }

@@ -1,35 +1,59 @@
 /**
- * Log servers on the simulator's network, clock and disk. `RunChecks` judges every turn. A subclass
- * adds the clients and the faults.
+ * Servers of the log on the simulator's network and clock. A `ServerKind` supplies the servers, and
+ * a subclass adds the clients and the faults.
  */
-import { quorumOf, type Uid } from '../../composable-paxos.ts';
+import type { Uid } from '../../composable-paxos.ts';
 import type { ClientAddress, Timer } from '../../environment.ts';
 import type { Reply } from '../../messages.ts';
-import { ReplacedFile, SAVE_STEPS } from '../../simulator/world/disk.ts';
 import { Network } from '../../simulator/world/network.ts';
 import { TrueTime } from '../../simulator/world/true-time.ts';
 import type { Packet } from './cluster.ts';
-import { LogReplica, type TimerKind } from './log-replica.ts';
-import { RunChecks } from './run-checks.ts';
-import type { LogServer, SavedState } from './textbook-log.ts';
+import type { LogEnvironment, LogReplica, TimerKind } from './log-replica.ts';
+import type { RunChecks } from './run-checks.ts';
 
-export abstract class SimulatedServers {
+/** What a network needs of a server. */
+export type Replica = Pick<LogReplica, 'start' | 'receive' | 'receiveFromClient'>;
+
+/** What a server gets from a network and a clock. It brings its own disk. */
+export interface Surroundings extends Pick<LogEnvironment, 'send' | 'reply' | 'random'> {
+  after(delayMs: number, callback: () => void, kind?: TimerKind): Timer;
+  /** Marks a point in a turn at which the power may fail. If it does, this throws. */
+  mayCrash(): void;
+}
+
+/** The servers of a run, with their disks and their checks. */
+export interface ServerKind<R extends Replica> {
+  readonly uids: readonly Uid[];
+  readonly checks: RunChecks;
+  /** Creates a process that has only the server's disk. */
+  create(uid: Uid, surroundings: Surroundings): R;
+  /** `fraction`, from 0 to 1, decides whether an unfinished save survives. */
+  cutPower(uid: Uid, fraction: number): void;
+  /** Called after each turn. Throws a `Harm` if a check fails. */
+  checkTurn?(replica: R): void;
+}
+
+/** Returns the names A, B, C and so on. */
+export function nameServers(count: number): Uid[] {
+  return [...'ABCDEFGHI'.slice(0, count)];
+}
+
+export abstract class SimulatedServers<R extends Replica> {
   readonly uids: readonly Uid[];
   /** Each server's latest process, which may have crashed. */
-  readonly replicas = new Map<Uid, LogReplica>();
+  readonly replicas = new Map<Uid, R>();
   readonly checks: RunChecks;
   protected readonly time = new TrueTime();
   protected readonly network: Network;
-  readonly #Server: typeof LogServer;
-  readonly #disks = new Map<Uid, ReplacedFile<readonly SavedState[]>>();
+  readonly #kind: ServerKind<R>;
   readonly #running = new Set<Uid>();
   #datagramCount = 0;
 
-  constructor(seed: number, serverCount: number, Server: typeof LogServer) {
-    this.uids = [...'ABCDEFGHI'.slice(0, serverCount)];
-    this.checks = new RunChecks(serverCount);
+  constructor(seed: number, kind: ServerKind<R>) {
+    this.uids = kind.uids;
+    this.checks = kind.checks;
     this.network = new Network(seed);
-    this.#Server = Server;
+    this.#kind = kind;
   }
 
   isRunning(uid: Uid): boolean {
@@ -41,27 +65,16 @@ export abstract class SimulatedServers {
   /** Returns a number in [0, 1) for a server's election timeout. */
   protected abstract random(uid: Uid): number;
 
-  /** Called before each step of a save. It may throw, to interrupt the save. */
-  protected beforeSaveStep(): void {}
+  /** Called at each point of a turn at which the power may fail. It may throw, to end the turn. */
+  protected mayCrash(): void {}
 
-  protected setTimer(_uid: Uid, delayMs: number, action: () => void, _kind: TimerKind): Timer {
+  protected setTimer(_uid: Uid, delayMs: number, action: () => void, _kind?: TimerKind): Timer {
     return this.time.setTimer(delayMs, action);
   }
 
   /** Starts a process that has only the server's disk. */
   protected start(uid: Uid): void {
-    const disk = this.#disks.get(uid) ?? new ReplacedFile();
-    this.#disks.set(uid, disk);
-    const log = new this.#Server(uid, quorumOf(this.uids.length), disk.current?.state);
-    const replica: LogReplica = new LogReplica(log, this.uids, {
-      save: (changes) => {
-        const saves = [...(disk.current?.state ?? []), changes];
-        for (const step of SAVE_STEPS) {
-          this.beforeSaveStep();
-          disk.perform(step, saves);
-        }
-        this.checks.ledger.record(uid, changes);
-      },
+    const replica: R = this.#kind.create(uid, {
       send: (to, message) => this.send({ from: uid, to, message }),
       reply: (to, message) => this.reply(uid, to, message),
       after: (delayMs, callback, kind) => {
@@ -71,7 +84,7 @@ export abstract class SimulatedServers {
         return this.setTimer(uid, delayMs, expire, kind);
       },
       random: () => this.random(uid),
-      onChange: () => {},
+      mayCrash: () => this.mayCrash(),
     });
     this.replicas.set(uid, replica);
     this.#running.add(uid);
@@ -81,18 +94,15 @@ export abstract class SimulatedServers {
   /** Cuts a server's power. `fraction`, from 0 to 1, decides whether an unfinished save survives. */
   protected cutPower(uid: Uid, fraction: number): void {
     this.#running.delete(uid);
-    const disk = this.#disks.get(uid);
-    disk?.powerCut(fraction);
-    // A save that was interrupted may have survived, and is then a vote like any other.
-    for (const save of disk?.current?.state.slice(-1) ?? []) this.checks.ledger.record(uid, save);
+    this.#kind.cutPower(uid, fraction);
   }
 
   /** Runs one turn of a server, unless it is down. Throws a `Harm` if a check then fails. */
-  protected turn(uid: Uid, act: (replica: LogReplica) => void): void {
+  protected turn(uid: Uid, act: (replica: R) => void): void {
     const replica = this.replicas.get(uid);
     if (replica === undefined || !this.isRunning(uid)) return;
     act(replica);
-    this.checks.checkTurn(replica);
+    this.#kind.checkTurn?.(replica);
   }
 
   /** Returns the delay of each copy of a new datagram. `from` is null for a client. */

@@ -2,7 +2,9 @@
 import { performance } from 'node:perf_hooks';
 import { rewriteCommandsForNpx } from '../../io/cli/invocation.ts';
 import { printProse } from '../../io/cli/print-prose.ts';
+import type { LogReplica } from '../../learn/textbook/log-replica.ts';
 import { formatSlots, ROW_LEGEND } from '../../learn/textbook/log-row.ts';
+import { LogServers } from '../../learn/textbook/log-servers.ts';
 import { RandomRun } from '../../learn/textbook/random-run.ts';
 import { Harm } from '../../learn/textbook/run-checks.ts';
 import type { Slot } from '../../learn/textbook/textbook-log.ts';
@@ -21,7 +23,7 @@ export function simulateTextbook(options: Options): boolean {
   let commandCount = 0;
   printProse(`${servers} servers of the textbook log, from seed ${firstSeed}`);
   for (let seed = firstSeed; seed <= lastSeed && performance.now() < endMs; seed += 1) {
-    const run = new RandomRun(seed, servers);
+    const run = new RandomRun(new LogServers(servers), seed);
     try {
       run.run();
     } catch (error) {
@@ -34,7 +36,7 @@ export function simulateTextbook(options: Options): boolean {
       return false;
     }
     seedCount += 1;
-    commandCount += run.checks.isAnswered.size;
+    commandCount += run.answerCount;
     progress.show(`${seedCount} seeds, 0 violations`);
   }
   progress.end();
@@ -44,7 +46,7 @@ export function simulateTextbook(options: Options): boolean {
 }
 
 /** Prints the part of each server's log around a slot. */
-function printLogs({ replicas }: RandomRun, slot: Slot): void {
+function printLogs({ replicas }: RandomRun<LogReplica>, slot: Slot): void {
   const first = Math.max(1, slot - NEIGHBOUR_SLOTS);
   const rows = [...replicas].map(([uid, replica]) => {
     return [uid, ...formatSlots(replica, first, slot + NEIGHBOUR_SLOTS)];

@@ -1,6 +1,7 @@
 /** Tests the log servers in random runs, and that the runs find each broken rule. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { LogServers } from '../../../src/learn/textbook/log-servers.ts';
 import { RandomRun } from '../../../src/learn/textbook/random-run.ts';
 import { Harm } from '../../../src/learn/textbook/run-checks.ts';
 import { NO_OP } from '../../../src/learn/textbook/textbook-log.ts';
@@ -16,7 +17,7 @@ for (const serverCount of [3, 5]) {
     const sample = quickSample(seeds(100), 10);
     for (const seed of sample) {
       const reached = new Set<keyof typeof runsWith>();
-      const run = new RandomRun(seed, serverCount);
+      const run = new RandomRun(new LogServers(serverCount), seed);
       run.onTurn = ({ log: { learner }, clients }) => {
         const leaders = [...run.replicas.values()].filter(({ log }) => log.isLeading);
         if (leaders.length > 1) reached.add('twoLeaders');
@@ -55,7 +56,8 @@ for (const edit of quickSample([...BOOK_EDITS, ...OTHER_EDITS], 5)) {
     const Broken = await loadBroken(edit);
     const runAll = () => {
       for (let seed = 1; seed <= 200; seed += 1) {
-        for (const serverCount of [3, 5]) new RandomRun(seed, serverCount, Broken).run();
+        for (const serverCount of [3, 5])
+          new RandomRun(new LogServers(serverCount, Broken), seed).run();
       }
     };
     assert.throws(runAll, Harm);

@@ -7,6 +7,7 @@ import { hashNumbers } from '../../../simulator/world/random.ts';
 import { formatId } from '../../../trace/text-providers.ts';
 import type { Packet } from '../cluster.ts';
 import type { LogReplica, TimerKind } from '../log-replica.ts';
+import { LogServers } from '../log-servers.ts';
 import { Harm } from '../run-checks.ts';
 import { SimulatedServers } from '../simulated-servers.ts';
 import type { LogServer, Slot } from '../textbook-log.ts';
@@ -27,7 +28,7 @@ export interface ElectionTimer {
 const CLIENT = 'client';
 const READER = 'reader';
 
-export class LiveRun extends SimulatedServers {
+export class LiveRun extends SimulatedServers<LogReplica> {
   readonly commentary: Commentary = new Commentary(this);
   readonly client = new LiveClient();
   readonly electionTimers = new Map<Uid, ElectionTimer>();
@@ -48,7 +49,7 @@ export class LiveRun extends SimulatedServers {
   #submitCount = 0;
 
   constructor(serverCount: number, Server: typeof LogServer) {
-    super(0, serverCount, Server);
+    super(0, new LogServers(serverCount, Server));
     const latency = { minDelayMs: LATENCY_MS, maxDelayMs: LATENCY_MS };
     this.network.conditions = { ...RELIABLE_NETWORK, ...latency };
     for (const uid of this.uids) this.start(uid);
