@@ -39,6 +39,7 @@ function replacementsFor(fakes: Fakes): Replacement[] {
   return [
     [Date, 'now', () => fakes.now('Date.now()')],
     [globalThis, 'Date', FakeDate],
+    [Date.prototype, 'constructor', FakeDate],
     // biome-ignore lint/style/noRestrictedGlobals: this replaces the clock, and does not read it
     [performance, 'now', () => fakes.now('performance.now()')],
     [Math, 'random', () => fakes.random('Math.random()')],

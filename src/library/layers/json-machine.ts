@@ -138,7 +138,7 @@ export class JsonMachine implements StateMachine {
     this.#highestVersion = Math.max(this.#highestVersion, commandVersion);
   }
 
-  #run({ json, version, checksMutation }: EncodedCommand): { answer: string; applied: Applied } {
+  #run({ json, version, lacksDryRun }: EncodedCommand): { answer: string; applied: Applied } {
     try {
       const reason = parseRejection(json);
       if (reason !== null) {
@@ -147,7 +147,7 @@ export class JsonMachine implements StateMachine {
       const command = freezeJson(JSON.parse(json), 'command').value;
       const apply = (...args: [unknown, unknown]) =>
         checkOutput(this.#definition.apply(...args, version));
-      const output = checksMutation
+      const output = lacksDryRun
         ? applyChecked(apply, this.state, command)
         : apply(this.state, command);
       const { state, result } = freezeOutput(output);

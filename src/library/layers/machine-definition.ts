@@ -69,23 +69,23 @@ export function checkOptionNames(options: object, names: readonly string[], path
 export interface EncodedCommand {
   readonly version: number;
   /**
-   * Whether the nodes must look for a mutation by `apply`. A master removes this mark after its dry
-   * run. Masters of release 2.0 and 3.0 make none, and leave the mark.
+   * A master removes this mark after its dry run. Masters of release 2.0 and 3.0 make none, so the
+   * nodes then look for a mutation by `apply`.
    */
-  readonly checksMutation: boolean;
+  readonly lacksDryRun: boolean;
   readonly json: string;
 }
 
 /**
- * Encodes a command as the machine's version, `!` if `checksMutation`, a space and JSON:
+ * Encodes a command as the machine's version, `!` if `lacksDryRun`, a space and JSON:
  * `1! {"seat":"12A"}`. The format is stored, and cannot change. Throws `INVALID_COMMAND`.
  */
-export function encodeCommand(command: unknown, version: number, checksMutation = true): string {
+export function encodeCommand(command: unknown, version: number, lacksDryRun = true): string {
   try {
     const json = JSON.stringify(freezeJson(command, 'command', MAX_VALUE_BYTES).value);
     const fault = findFault(command, 'command');
     if (fault !== null) throw new TypeError(fault);
-    const line = `${version}${checksMutation ? '!' : ''} ${json}`;
+    const line = `${version}${lacksDryRun ? '!' : ''} ${json}`;
     if (isValue(line)) return line;
     throw new TooLongError();
   } catch (error) {
@@ -103,7 +103,7 @@ export function splitCommand(line: string): EncodedCommand | null {
   if (prefix === undefined) return null;
   return {
     version: Number(version),
-    checksMutation: mark === '!',
+    lacksDryRun: mark === '!',
     json: line.slice(prefix.length),
   };
 }

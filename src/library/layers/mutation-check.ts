@@ -79,12 +79,12 @@ export function applyChecked<Output>(
   if (run.mutatedPath !== null) throw mutationError(run.mutatedPath);
   const output = apply(state, command);
   // Some functions, such as `structuredClone` and `Object.freeze`, cannot work on a proxy.
-  if (hasThrown) checkOnCopies(apply, state, command);
+  if (hasThrown) checkForMutationOfCopies(apply, state, command);
   return output;
 }
 
 /** Throws if `apply` changes mutable copies of its arguments. Copies the whole state. */
-function checkOnCopies(
+function checkForMutationOfCopies(
   apply: (state: unknown, command: unknown) => unknown,
   state: unknown,
   command: unknown,

@@ -8,8 +8,13 @@
  * The verdict is a part of the link. A command that passes loses its mark, so each node calls
  * `apply` once. Any other is replaced by a rejection, which fails under the command's request id.
  * Nodes of earlier releases read both in the same way, and so does every replay.
+ *
+ * No heartbeat leaves during a dry run. So a master that has judged for long stops, and goes on in
+ * a later turn. A single command may still outlast the lease. Then the node keeps its verdict, and
+ * proposes the command at once when it is master again.
  */
 import { type ClientLink, type Link, parseRequestId, type RequestId } from '../../chain.ts';
+import type { Timer } from '../../environment.ts';
 import { MAX_VALUE_BYTES } from '../../fields.ts';
 import type { Constructor, ReplicatedValue } from '../../replicated-value.ts';
 import { formatGroup, ungroup, writesOf } from '../../store/groups.ts';
@@ -29,13 +34,26 @@ import type { UserMachine } from './user-machine.ts';
 /** A dry run may pause for a millisecond once in this time, on average, and `MAX_PAUSES` in a row. */
 const PAUSE_INTERVAL_MS = 100;
 const MAX_PAUSES = 100;
+/** No dry run begins after this much of a turn. */
+const MAX_JUDGING_MS = 50;
 
-/** The outcome of a command's dry run. */
-interface Verdict {
+interface Command {
+  readonly request: RequestId;
   readonly version: number;
   readonly json: string;
+}
+
+/** The outcome of a command's dry run. */
+interface Verdict extends Command {
   /** Why the command is rejected; null if it has passed. */
   readonly fault: string | null;
+}
+
+/** The dry runs of consecutive commands, which lead from one state to another. */
+interface Trial {
+  readonly before: unknown;
+  readonly verdicts: Verdict[];
+  after: unknown;
 }
 
 /** Gives each command a dry run. No layer above this one may change the link to propose. */
@@ -48,6 +66,14 @@ export function Screening<TBase extends Constructor<UserMachine>>(
     #isProposing = false;
     /** From when a dry run may pause again. */
     #nextPauseMs = Number.NEGATIVE_INFINITY;
+    #trial: Trial | null = null;
+    /** Goes on with an unfinished trial. */
+    #timer: Timer | null = null;
+
+    override stop(): void {
+      this.#timer?.cancel();
+      super.stop();
+    }
 
     protected override lead(): void {
       this.#isProposing = true;
@@ -58,37 +84,62 @@ export function Screening<TBase extends Constructor<UserMachine>>(
     protected override nextLink(): Link | null {
       const link = super.nextLink();
       if (link === null || !this.#isProposing) return link;
-      const verdicts = this.#judge(link);
+      const verdicts = this.#judge(this.#commandsOf(link));
+      if (verdicts === null) {
+        this.#timer?.cancel();
+        this.#timer = this.environment.clock.after(0, () => this.pursue());
+        return null;
+      }
       const explained = withVerdicts(link, verdicts, true);
       const canCarry = this.environment.messenger.canCarry?.(explained) ?? true;
       if (canCarry && encodedBytes(explained) <= MAX_VALUE_BYTES) return explained;
       return withVerdicts(link, verdicts, false); // no longer than `link`
     }
 
-    /** Judges the commands that will take effect, each on the state that the earlier ones leave. */
-    #judge(link: Link): Map<RequestId, Verdict> {
-      const verdicts = new Map<RequestId, Verdict>();
+    /** Returns the commands of a link that will take effect. */
+    #commandsOf(link: Link): readonly Command[] {
       /** A batch may hold a group, and also the retry of one of its writes. */
       const latestNumbers = new Map<string, number>();
-      let state = this.machineState;
-      for (const write of writesOf(link)) {
-        if (!('request' in write) || !this.takesEffect(write)) continue;
-        const { client, number } = parseRequestId(write.request);
-        if (number <= (latestNumbers.get(client) ?? 0)) continue;
+      return writesOf(link).flatMap((write) => {
+        if (!('request' in write) || !this.takesEffect(write)) return [];
+        const { request, update } = write;
+        const { client, number } = parseRequestId(request);
+        if (number <= (latestNumbers.get(client) ?? 0)) return [];
         latestNumbers.set(client, number);
-        const command = splitCommand(write.update);
-        if (command === null) continue;
-        const { version, json } = command;
+        const command = splitCommand(update);
+        return command === null ? [] : [{ request, version: command.version, json: command.json }];
+      });
+    }
+
+    /** Judges each command on the state that the earlier ones leave. Null if the time is up. */
+    #judge(commands: readonly Command[]): Map<RequestId, Verdict> | null {
+      const { clock } = this.environment;
+      const deadlineMs = clock.now() + MAX_JUDGING_MS;
+      const trial = this.#trialFor(commands);
+      for (const command of commands.slice(trial.verdicts.length)) {
+        if (clock.now() > deadlineMs) return null;
         // A cluster of an earlier release may have left such a state behind, and must go on.
         let fault = this.revision === 0 ? definition.initialFault : null;
         try {
-          if (fault === null) state = this.dryRun(state, json, version);
+          if (fault === null) trial.after = this.dryRun(trial.after, command.json, command.version);
         } catch (error) {
           fault = abridge(messageOf(error));
         }
-        verdicts.set(write.request, { version, json, fault });
+        trial.verdicts.push({ ...command, fault });
       }
-      return verdicts;
+      return new Map(trial.verdicts.map((verdict) => [verdict.request, verdict]));
+    }
+
+    /** Returns the last trial if it began with the same state and commands, or else a new one. */
+    #trialFor(commands: readonly Command[]): Trial {
+      const { machineState } = this;
+      const agrees = ({ request, json }: Verdict, index: number) =>
+        index >= commands.length ||
+        (commands[index]?.request === request && commands[index].json === json);
+      const last = this.#trial;
+      if (last !== null && last.before === machineState && last.verdicts.every(agrees)) return last;
+      this.#trial = { before: machineState, verdicts: [], after: machineState };
+      return this.#trial;
     }
 
     /** Returns the state after a command. Throws if the command is to be rejected. */

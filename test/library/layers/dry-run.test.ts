@@ -95,6 +95,7 @@ test('a dry run passes a correct apply that logs, caches, clones, or copies what
     'result = structuredClone(state); result.table.a.n = 2',
     'try { result = outer.clone(command) } catch { result = "invalid" }',
     'result = outer.inspect(command)',
+    'result = new Date(command.row.id).constructor === Date',
     'result = [state.rows[0], state.rows[0], -0, { why: undefined }]',
   ]) {
     assert.deepEqual(run(body), INITIAL, body);

@@ -12,14 +12,14 @@ import { PATIENT, prepareNodes } from '../../support/nodes.ts';
 const INITIAL = { sum: 0, rows: [{ id: 2 }, { id: 1 }], table: { a: { n: 1 } } };
 
 /** Applies one command with this code, outside strict mode. Returns the error's message, if any. */
-function applySloppily(code: string, checksMutation = true) {
+function applySloppily(code: string, lacksDryRun = true) {
   const apply = new Function(
     'state',
     'command',
     `${code}; return { state: { ...state, done: 1 } }`,
   );
   const machine = new JsonMachine(defineMachine({ initial: INITIAL, apply }));
-  machine.apply(encodeCommand({ row: { id: 3 } }, 1, checksMutation), 1);
+  machine.apply(encodeCommand({ row: { id: 3 } }, 1, lacksDryRun), 1);
   const { applied } = machine.latest;
   return { state: machine.state, error: 'error' in applied ? messageOf(applied.error) : null };
 }

@@ -80,6 +80,54 @@ test('Screening judges a batch without the writes that will not take effect', ()
   assert.deepEqual(master.proposed, { id: 'A-5', batch: batchOf('') });
 });
 
+test('a master judges slow commands over several turns, and none of them twice', () => {
+  const batchOf = (mark: string) =>
+    [...'abc'].map((name, n) => ({
+      id: `A-${n}`,
+      request: `${name.repeat(16)}-1-1`,
+      update: `1${mark} "${name}"`,
+    }));
+  const timers: (() => void)[] = [];
+  const turns: string[] = [];
+  let nowMs = 0;
+  const machine = {
+    initial: '',
+    apply(state: string, name: string) {
+      nowMs += 20;
+      turns.push(`${turns.pop()}${name}`);
+      return { state: state + name, result: null };
+    },
+  };
+  class Master {
+    environment = {
+      clock: { now: () => nowMs, after: (_ms: number, fire: () => void) => void timers.push(fire) },
+      messenger: {},
+    };
+    machineState = '';
+    proposed: unknown;
+    takesEffect = () => true;
+    nextLink() {
+      return { id: 'A-3', batch: batchOf('!') };
+    }
+    lead() {
+      this.proposed = this.nextLink();
+    }
+    pursue() {
+      turns.push('');
+      this.lead();
+    }
+  }
+  const master = new (Screening(Master as never, defineMachine(machine)) as typeof Master)();
+  master.pursue();
+  assert.equal(master.proposed, null);
+  for (const fire of timers) fire();
+  master.pursue(); // as after an election
+  assert.deepEqual(master.proposed, { id: 'A-3', batch: batchOf('') });
+  master.machineState = 'other';
+  master.pursue();
+  assert.deepEqual(turns, ['aabb', 'cc', '', 'aabb']);
+});
+
 test('a burst of commands fails at every node, although the reasons fit in no link', async (t) => {
   const nodes = await (await prepareNodes(t)).startThree(ORDERS);
   const calls = nodes.flatMap((node) =>
@@ -138,9 +186,9 @@ test('a command without a prototype is not sent', async (t) => {
 
 test('a stored command keeps its effect, although a dry run would reject it', () => {
   const apply = (_: unknown, job: object) => ({ state: [job, job, Object.create(null)] });
-  for (const checksMutation of [false, true]) {
+  for (const lacksDryRun of [false, true]) {
     const machine = new JsonMachine(defineMachine({ initial: null, apply }));
-    machine.apply(encodeCommand({ id: 1 }, 1, checksMutation), 1);
+    machine.apply(encodeCommand({ id: 1 }, 1, lacksDryRun), 1);
     assert.deepEqual(machine.state, [{ id: 1 }, { id: 1 }, {}]);
   }
 });
