@@ -179,6 +179,11 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
       return [];
     }
 
+    /** The version of the snapshot format that those pieces need. */
+    protected get snapshotVersion(): number {
+      return 1;
+    }
+
     /** Returns an empty builder for a snapshot's pieces. The key-value store overrides this. */
     protected createStateBuilder(): StateBuilder {
       return { digest: this.stateDigest, add: () => {}, use: () => {} };
@@ -302,7 +307,10 @@ export function Compaction<TBase extends Constructor<Leaderless>>(Base: TBase) {
         this.conflictIndex.lastBarrier,
         this.captureStatePieces(),
       );
-      const writer = new SnapshotWriter({ head, pieces }, this.partLength);
+      const writer = new SnapshotWriter(
+        { head, version: this.snapshotVersion, pieces },
+        this.partLength,
+      );
       this.#partialSnapshot = writer.writtenPrefix;
       this.#writeSnapshot(writer, executed, this.#bytesSinceSnapshot);
     }

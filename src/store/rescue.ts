@@ -97,7 +97,7 @@ class OfflineStoreServer extends Offline(MembersStoreReplica) {
   override savedDataFor(chain: ChainState, instanceNumber: number): unknown {
     (this.stateMachine as KeyValue).numbering.jump(this.instanceNumber, instanceNumber);
     const digest = combineDigests(digestOf(chain), this.stateDigest);
-    const source = { head: { instanceNumber, chain, digest }, pieces: this.captureStatePieces() };
+    const source = { ...this.takeSnapshot(), head: { instanceNumber, chain, digest } };
     const snapshot = new SnapshotWriter(source, this.partLength).write(Number.POSITIVE_INFINITY);
     const emptyLog = { first: instanceNumber, blocks: [], links: [] };
     return { snapshot, ...emptyLog };

@@ -206,6 +206,11 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
       return [];
     }
 
+    /** The version of the snapshot format that those pieces need. */
+    protected get snapshotVersion(): number {
+      return 1;
+    }
+
     /** Creates an empty state, to be filled with the pieces from `captureStatePieces`. */
     protected createStateBuilder(): StateBuilder {
       return NO_STATE;
@@ -218,8 +223,12 @@ export function Log<TBase extends Constructor<ReplicatedValue>>(Base: TBase) {
 
     /** Captures the current state for a `SnapshotWriter`. */
     protected takeSnapshot(): SnapshotSource {
-      const { instanceNumber, chain, digest } = this;
-      return { head: { instanceNumber, chain, digest }, pieces: this.captureStatePieces() };
+      const { instanceNumber, chain, digest, snapshotVersion: version } = this;
+      return {
+        head: { instanceNumber, chain, digest },
+        version,
+        pieces: this.captureStatePieces(),
+      };
     }
 
     override start(): void {

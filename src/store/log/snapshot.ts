@@ -37,6 +37,8 @@ export interface SnapshotHeader {
 /** The data from which a snapshot is written. */
 export interface SnapshotSource {
   readonly head: SnapshotHeader;
+  /** The version of the format that the pieces need. The default is 1. */
+  readonly version?: number;
   /** The state as JSON data, one piece per line. The writer iterates over it lazily. */
   readonly pieces: Iterable<unknown>;
 }
@@ -51,6 +53,8 @@ export interface StateBuilder {
   use(): void;
 }
 
+/** The latest version of the format. Only a store that has had an `import` needs it. */
+export const SNAPSHOT_VERSION = 2;
 /** The maximum line length: enough for a key and a value with every character escaped. */
 const MAX_LINE_LENGTH = 2 ** 18;
 /** The number of fields in a `SnapshotHeader`. */
@@ -89,11 +93,11 @@ export class SnapshotWriter {
   /** Text that does not fill a part yet. */
   #text: string;
 
-  constructor({ head, pieces }: SnapshotSource, partLength: number) {
+  constructor({ head, version = 1, pieces }: SnapshotSource, partLength: number) {
     this.#instanceNumber = head.instanceNumber;
     this.#pieces = pieces[Symbol.iterator]();
     this.#partLength = partLength;
-    this.#text = encodeLine(head);
+    this.#text = encodeLine(version === 1 ? head : { version, ...head });
   }
 
   /**
@@ -170,12 +174,13 @@ export class SnapshotReader {
   #read(line: unknown): void {
     if (this.#header !== null) return this.#state.add(line);
     // Check the version first, so that a newer format is not reported as an invalid header.
-    if (isRecord(line)) checkVersion(line['version']);
-    if (!isHeader(line, this.#knownServers))
+    const { version, ...header } = isRecord(line) ? line : {};
+    checkVersion(version, SNAPSHOT_VERSION);
+    if (!isHeader(header, this.#knownServers))
       throw new Error(
         'the snapshot has an invalid header: expected valid instanceNumber, chain and digest',
       );
-    this.#header = line;
+    this.#header = header;
   }
 }
 

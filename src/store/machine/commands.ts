@@ -22,7 +22,7 @@ import {
   validateLockDuration,
 } from './locks.ts';
 import { entryBytes } from './memory.ts';
-import type { Numbering } from './numbering.ts';
+import { IMPORT_RELEASE, type Numbering } from './numbering.ts';
 import { formatResult, KEY_VERSION_PATTERN } from './results.ts';
 import {
   matchSyntax,
@@ -175,7 +175,7 @@ export const COMMANDS: Readonly<Record<string, CommandSpec>> = {
   // The first line of an export: see `numbering.ts`.
   import: {
     form: 'import FLOOR',
-    release: 5,
+    release: IMPORT_RELEASE,
     isUnlisted: true,
     needsNoRoom: always,
     execute: ([, floor], { numbering }, instanceNumber) => {

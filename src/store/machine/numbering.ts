@@ -19,6 +19,9 @@ interface NumberingPiece {
   readonly importedAt?: number;
 }
 
+/** The first protocol version with the command `import`. */
+export const IMPORT_RELEASE = 5;
+
 export class Numbering implements ClientNumbering {
   #offset = 0;
   /** The number of the instance with the latest `import`; 0 if there was none. */
@@ -35,8 +38,12 @@ export class Numbering implements ClientNumbering {
     return instanceNumber + this.#offset;
   }
 
+  get hasImported(): boolean {
+    return this.#importedAt > 0;
+  }
+
   get clientOffset(): number {
-    return this.#importedAt === 0 ? 0 : this.#offset;
+    return this.hasImported ? this.#offset : 0;
   }
 
   forgottenUpTo(instanceNumber: number): number {
@@ -63,7 +70,7 @@ export class Numbering implements ClientNumbering {
 
   snapshot(): readonly NumberingPiece[] {
     const offset = this.#offset;
-    if (this.#importedAt > 0) return [{ offset, importedAt: this.#importedAt }];
+    if (this.hasImported) return [{ offset, importedAt: this.#importedAt }];
     return offset === 0 ? [] : [{ offset }];
   }
 

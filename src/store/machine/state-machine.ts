@@ -49,6 +49,7 @@ export interface Lock {
 export interface ClientNumbering {
   /** What the store adds to the instance numbers from which clients make their request ids. */
   readonly clientOffset: number;
+  readonly hasImported: boolean;
   /** Converts the client table's `forgottenUpTo`, an instance, to the numbers of request ids. */
   forgottenUpTo(instanceNumber: number): number;
 }
