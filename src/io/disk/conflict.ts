@@ -30,17 +30,25 @@ export class ConflictError extends Failure {
   }
 }
 
+/** Returns the save count of a state, given the path of its server's state file. */
+export function countSaves(state: unknown, path: string): number {
+  return readOutline(state)?.saves?.[parse(path).name] ?? 0;
+}
+
+/** Returns the save count in the state file at `path`, or in its `copy`; null if it is unknown. */
+export function readSaveCount(path: string, readState: ReadState, copy = path): number | null {
+  try {
+    return countSaves(readState(copy), path);
+  } catch (error) {
+    // No server can start from a damaged file. One that we may not read can have any count.
+    return errorCodeOf(error) === null ? 0 : null;
+  }
+}
+
 /** Tests whether the kept state is known to have at least the saves of the file at `path`. */
 function mayRename(path: string, readState: ReadState): boolean {
-  const countSaves = (file: string): number | null => {
-    try {
-      return readOutline(readState(file))?.saves?.[parse(path).name] ?? 0;
-    } catch (error) {
-      // No server can start from a damaged file. One that we may not read can have any count.
-      return errorCodeOf(error) === null ? 0 : null;
-    }
-  };
   if (existsSync(`${path}.conflict-2`)) return false; // a second server has kept its state too
-  const [kept, found] = [countSaves(`${path}.conflict`), countSaves(path)];
+  const kept = readSaveCount(path, readState, `${path}.conflict`);
+  const found = readSaveCount(path, readState);
   return kept !== null && found !== null && kept > 0 && kept >= found;
 }

@@ -113,6 +113,26 @@ function saveTwice(t: TestContext, open: Open, restarts: boolean) {
 }
 
 for (const File of [JsonStateFile, JournalFile]) {
+  test(`an idle ${File.name} keeps its state only if the file has gone back`, NEEDS_UNLINK, (t) => {
+    for (const theirs of [4, 5, 6]) {
+      const directories = [5, theirs].map((count, index) => {
+        const directory = temporaryDirectory(t);
+        const file = new File(directory, 'A');
+        file.load();
+        file.save({ ...stateWith(`value ${index}`), saves: { A: count } });
+        file.close();
+        return directory;
+      });
+      const idle = new File(`${directories[0]}`, 'A');
+      t.after(() => idle.close());
+      idle.load();
+      idle.check();
+      fs.renameSync(join(`${directories[1]}`, basename(idle.path)), idle.path);
+      assert.throws(() => idle.check(), theirs < 5 ? ConflictError : FilesTakenError);
+      assert.equal(fs.existsSync(`${idle.path}.conflict`), theirs < 5);
+    }
+  });
+
   test(`${File.name} advises a rename only if that lowers no save count`, NEEDS_UNLINK, (t) => {
     for (const [theirs, advice] of [
       [4, /rename it to/],
