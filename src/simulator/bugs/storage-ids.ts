@@ -51,7 +51,7 @@ export const STORAGE_ID_BUGS = defineBugs(BASIC_CLUSTER, {
     description: 'in a shared directory, a peer that is down vouches whatever its files say',
     ...WITH_WIPED_DISKS,
     skippedSaveSteps: ['peer files'],
-    firstSeed: 242, // in the seeds before, an old copy only locks out the latest files
+    firstSeed: 559, // in the seeds before, an old copy only locks out the latest files
   },
   'any-directory': {
     description: 'files answer for a peer that is down, although no quorum runs in their directory',

@@ -116,13 +116,13 @@ suite('The founding', () => {
     assertPrints(await client(cluster, 'A', 'set k v'), /answered by/);
   });
 
-  for (const flags of [[], ['--master'], ['--leaderless']]) {
+  for (const flags of [[], ['--master'], ['--leaderless', '--new-cluster']]) {
     test(`a server with [${flags}] that is alone holds a value, and starts no round`, async (t) => {
       const cluster = await prepareCluster(t, { flags });
       const [a, b] = cluster.servers as [Server, Server];
       await a.startAsTyped();
       await cluster.propose('A', 'set k v');
-      await says(a, /A waits for B or C to start: a quorum is 2 of 3 servers/);
+      await says(a, /A waits for B or C to start: a quorum is 2 of 3 servers|it asks B and C/);
       assert.deepEqual(
         a.events.map(({ event }) => event),
         ['start', 'receive'],
@@ -238,7 +238,7 @@ for (const flags of MODES) {
       await says(b, /the files of B may be a copy, so it asks A /);
       assert.equal((await read('B', '--timeout', '2000')).code, 1);
       assert.ok(!b.program.hasEnded, 'only A knows of the later state');
-      await a.start(...apart(cluster, 'A'));
+      await a.start(...apart(cluster, 'A'), '--moved'); // B may stop before it has vouched for A
       // A passes its save counts on to C, so either of them may be the first to answer B.
       await assertStops(b, /its state is an old copy: [AC] has seen a later one/);
       assertPrints(await read('C'), /confirmed/);
@@ -339,10 +339,11 @@ test('right after an upgrade, a server can do without its file of ids', async (t
   await cluster.waitFor('the stamp of B', () => cluster.isStamped('B'));
 });
 
-test('a founder that first starts after a change of members serves with a new member', async (t) => {
-  const cluster = await prepareCluster(t, { flags: ['--members'] });
+test('a founder that has been down since the founding serves with a new member', async (t) => {
+  const cluster = await startCluster(t, { flags: ['--members'] });
   const [a, b, c] = cluster.servers as [Server, Server, Server];
-  await Promise.all([a.start(), b.start()]);
+  await cluster.waitFor('the founding', () => cluster.uids.every((uid) => cluster.isStamped(uid)));
+  await c.kill();
   assertPrints(await client(cluster, 'A', 'old'), /answered by/);
   const { port } = await joinServer(t, cluster, 'D');
   assertPrints(await client(cluster, 'A', '--replace', 'B=D'), /^done/);

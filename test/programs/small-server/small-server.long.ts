@@ -17,7 +17,7 @@ import {
   startProgram,
   temporaryDirectory,
 } from '../../support/processes.ts';
-import { projectUrl } from '../../support/project.ts';
+import { PROJECT, projectUrl } from '../../support/project.ts';
 import { type Edit, editSource } from '../../support/sources.ts';
 import { transpileText } from '../../tools/transpile.ts';
 
@@ -131,7 +131,9 @@ suite('The small server', { concurrency: 3 }, () => {
       '--import',
       pathToFileURL(tracer).href,
     ];
-    const server = startProgram(t, 'server.ts', cluster.server('A').commandLine(), { node });
+    const server = startProgram(t, join(PROJECT, 'server.ts'), cluster.server('A').commandLine(), {
+      node,
+    });
     await server.waitForOutput(/founds a new cluster/);
     assert.equal((await client(cluster, 'A', 'hello')).code, 0);
     const [stack] = await server.waitForOutput(/^Error.*?^end/ms);
