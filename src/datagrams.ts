@@ -102,8 +102,9 @@ export function decodeDatagram(
   bytes: Uint8Array,
   uids: KnownServers,
   cluster: string | null = null,
+  maxBytes = MAX_DATAGRAM_BYTES,
 ): Decoded {
-  const parsed = parseDatagram(bytes);
+  const parsed = parseDatagram(bytes, maxBytes);
   return 'rejected' in parsed ? parsed : decodeFields(parsed.fields, uids, cluster);
 }
 

@@ -35,7 +35,6 @@ import type { Timer } from '../environment.ts';
 import { MAX_VALUE_BYTES } from '../fields.ts';
 import type { PeerMessage } from '../messages.ts';
 import type { Constructor, ReplicatedValue } from '../replicated-value.ts';
-import { RETRANSMIT_INTERVAL_MS } from '../resolution-strategy.ts';
 import type { UpdateQueue } from '../update-queue.ts';
 import { encodedBytes } from '../validation/encoded-bytes.ts';
 import { isGroup } from './groups.ts';
@@ -52,9 +51,7 @@ declare module '../environment.ts' {
 
 /** The time after which a master stops yielding. Under many reads, each yield takes long. */
 const MAX_YIELD_MS = 5;
-/** How long batches stay small after a retransmission, because a network may be losing packets. */
-const AFTER_RETRANSMISSION_MS = 60_000;
-/** How long they stay small after a message from a peer that lags by more than `MAX_LAG` links. */
+/** How long batches stay small after a message from a peer that lags by more than `MAX_LAG` links. */
 const AFTER_LAG_MS = 500;
 const MAX_LAG = 10;
 
@@ -67,8 +64,8 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
     #isAfterBatch = false;
     /** True while the next link is being proposed. */
     #isProposing = false;
-    /** When this server first proposed in the open instance. That batch may still be chosen. */
-    #proposedAtMs: number | null = null;
+    /** Whether this server has proposed in the open instance. That batch may still be chosen. */
+    #hasProposed = false;
     /** Until this time, a batch is no larger than one value. */
     #smallUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -90,10 +87,7 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
     }
 
     protected override advanced(link: Link | null): void {
-      const nowMs = this.environment.clock.now();
-      const wasSlow = nowMs - (this.#proposedAtMs ?? nowMs) >= RETRANSMIT_INTERVAL_MS;
-      if (wasSlow) this.#keepSmall(AFTER_RETRANSMISSION_MS);
-      this.#proposedAtMs = null;
+      this.#hasProposed = false;
       super.advanced(link);
       // The queue has removed its head only if that link was chosen alone.
       const latestId = this.chain.latestUpdateIds[this.uid];
@@ -105,12 +99,9 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
 
     /** A peer fetches one large batch per round trip, so it would never catch up with them. */
     override receive(from: Uid, message: PeerMessage): void {
-      if (message.instanceNumber < this.instanceNumber - MAX_LAG) this.#keepSmall(AFTER_LAG_MS);
+      if (message.instanceNumber < this.instanceNumber - MAX_LAG)
+        this.#smallUntilMs = this.environment.clock.now() + AFTER_LAG_MS;
       super.receive(from, message);
-    }
-
-    #keepSmall(durationMs: number): void {
-      this.#smallUntilMs = Math.max(this.#smallUntilMs, this.environment.clock.now() + durationMs);
     }
 
     protected override enqueue(link: ClientLink): void {
@@ -153,8 +144,8 @@ export function Batches<TBase extends Constructor<UpdateQueue>>(Base: TBase) {
       // servers. Once the request is chosen, each copy would end a batch (rule 1), so batches would
       // shrink just when the backlog is longest. So drop the copies first, but not while a batch
       // may still be chosen: `countDone` must find the last link of that batch in the queue.
-      if (this.#proposedAtMs === null && !this.hasLeases) this.dropUnneeded(MAX_BATCH_LINKS);
-      this.#proposedAtMs ??= this.environment.clock.now();
+      if (!this.#hasProposed && !this.hasLeases) this.dropUnneeded(MAX_BATCH_LINKS);
+      this.#hasProposed = true;
       this.#isProposing = true;
       super.lead();
       this.#isProposing = false;

@@ -37,7 +37,7 @@ test('a master that cannot send a large batch makes one as large as a value', ()
   assert.equal(burst(cluster, `set k ${'x'.repeat(10_000)}`), 3);
 });
 
-test('batches stay small for a while after an accept had to be sent again', () => {
+test('batches stay large after an accept had to be sent again', () => {
   const cluster = start();
   const { messenger } = cluster.master.environment;
   const { send } = messenger;
@@ -46,8 +46,6 @@ test('batches stay small for a while after an accept had to be sent again', () =
   cluster.wait(0);
   messenger.send = send;
   cluster.wait(1_000);
-  assert.equal(burst(cluster), SMALL);
-  cluster.wait(60_000);
   assert.equal(burst(cluster), LARGE);
 });
 

@@ -4,7 +4,7 @@
  *   loses-every=N           Loses every Nth long packet to a peer. A datagram needs all its packets.
  *   small-receive-buffer    Keeps the system's default size (208 kB on Linux), and lets bursts fill it.
  *   small-send-buffer       Refuses to send more than 9,216 bytes, the default of macOS.
- *   follower                Loses each prepare, so that the server never becomes master.
+ *   follower                Spoils each prepare, so that the server never becomes master.
  *   dies-after-long-accept  Kills the server when it has saved a long link, and wants to say so.
  */
 import { Socket } from 'node:dgram';
@@ -53,7 +53,12 @@ Object.assign(Socket.prototype, {
     if (faults.has('dies-after-long-accept') && hasReceivedLong && hasType('accepted')) {
       process.kill(process.pid, 'SIGKILL');
     }
-    if (faults.has('follower') && hasType('prepare')) return;
+    // A prepare that is always lost would hold up the messages behind it.
+    if (faults.has('follower') && hasType('prepare')) {
+      const spoiled = Buffer.from(bytes);
+      spoiled.write('spoiled', spoiled.indexOf('prepare'));
+      return send.call(this, spoiled, port, ...rest);
+    }
     if (faults.has('loses-every') && isLost(bytes, port, Number(faults.get('loses-every')))) return;
     if (faults.has('small-send-buffer') && bytes.length > SMALL_SEND_BUFFER_BYTES) {
       setImmediate(rest.at(-1), Object.assign(new Error('too long'), { code: 'EMSGSIZE' }));

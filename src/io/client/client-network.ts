@@ -18,8 +18,7 @@ import { type Address, addressesOf, type Cluster } from '../cluster.ts';
 import { Throttle } from '../throttle.ts';
 import { type Lookup, systemLookup } from '../udp/address-book.ts';
 import type { Envelope } from '../udp/envelope.ts';
-import { SHORT_PROBE } from '../udp/fragmentation.ts';
-import { UdpTransport } from '../udp/udp-transport.ts';
+import { type Arrival, UdpTransport } from '../udp/udp-transport.ts';
 import { waitAtMost } from '../wait-at-most.ts';
 
 /** Handles a server's reply. Returns false if the reply matches no pending request. */
@@ -115,7 +114,7 @@ export class ClientNetwork {
     this.#sequenceNumber += 1;
     // If this is a retransmission, the reply may have been too long for the network. So first send
     // a short datagram that tells the server that it may fragment its replies to this client.
-    if (this.#sent.has(message)) this.#transport.send(to, SHORT_PROBE);
+    if (this.#sent.has(message)) this.#transport.probe(to);
     this.#sent.add(message);
     // If the datagram is lost, the client retries.
     const bytes = encodeDatagram(this.#sequenceNumber, message);
@@ -173,9 +172,12 @@ export class ClientNetwork {
   }
 
   #receive(bytes: Uint8Array, source: Address): void {
-    const arrival = this.#transport.open(bytes, source);
-    if (arrival === null) return;
-    if ('rejected' in arrival) return this.#ignore(`${arrival.source}: ${arrival.rejected}`);
+    const opened = this.#transport.open(bytes, source);
+    if ('rejected' in opened) return this.#ignore(`${opened.source}: ${opened.rejected}`);
+    for (const arrival of opened) this.#deliver(arrival);
+  }
+
+  #deliver(arrival: Arrival): void {
     const { peer } = arrival;
     if (peer === null) return this.#ignore(`${arrival.source} is not the address of a server`);
     const decoded = decodeDatagram(arrival.body, ANY_UID);

@@ -97,28 +97,38 @@ export class UdpMessenger implements Messenger {
 
   get #listener(): TransportListener {
     return {
-      receive: (bytes, source) => this.#turns.run(() => this.#receive(bytes, source)),
+      receive: (bytes, source) => {
+        let arrivals: readonly Arrival[] = [];
+        this.#turns.run(() => {
+          arrivals = this.#open(bytes, source);
+        });
+        for (const arrival of arrivals) this.#turns.run(() => this.#receive(arrival, source));
+      },
       failed: (why) => this.#turns.run(() => this.#reject('the network', why)),
     };
   }
 
-  /** Passes a datagram on to `#decodeAndDeliver`, if it is authentic, complete and JSON. */
-  #receive(bytes: Uint8Array, source: Address): void {
+  /** Returns the authentic messages that a datagram completes. */
+  #open(bytes: Uint8Array, source: Address): readonly Arrival[] {
     this.datagramCount += 1;
-    if (this.#receiver === null) return;
+    if (this.#receiver === null) return [];
     this.#tracker?.applyMembership();
     // A forged datagram can have source port 0, to which the system refuses to send a reply.
     if (source.port === 0) {
-      return this.#reject(formatAddress(source), 'cannot reply to source port 0');
+      this.#reject(formatAddress(source), 'cannot reply to source port 0');
+      return [];
     }
-    const arrival = this.#transport.open(bytes, source);
-    if (arrival === null) return; // a handshake, or an incomplete message
-    if ('rejected' in arrival) {
-      const { source, rejected } = arrival;
-      const isPeer = this.#transport.addressBook.has(source);
-      if (isPeer && arrival.isWrongKey) this.#warn({ kind: 'other key', peer: source });
-      return this.#reject(source, rejected);
-    }
+    const opened = this.#transport.open(bytes, source);
+    if (!('rejected' in opened)) return opened;
+    const isPeer = this.#transport.addressBook.has(opened.source);
+    if (isPeer && opened.isWrongKey) this.#warn({ kind: 'other key', peer: opened.source });
+    this.#reject(opened.source, opened.rejected);
+    return [];
+  }
+
+  /** Passes a message on to `#decodeAndDeliver`, if it is JSON. */
+  #receive(arrival: Arrival, source: Address): void {
+    if (this.#receiver === null) return;
     const { peer, body } = arrival;
     const parsed = parseDatagram(body, peer === null ? MAX_DATAGRAM_BYTES : MAX_MESSAGE_BYTES);
     if ('rejected' in parsed) {

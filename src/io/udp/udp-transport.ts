@@ -1,7 +1,7 @@
 /**
  * The UDP transport of servers and clients. It resolves the servers' addresses,
- * keeps one socket for each IP family in use, seals datagrams with an `Envelope`, fragments
- * long messages, and identifies the sender of each received datagram.
+ * keeps one socket for each IP family in use, seals datagrams with an `Envelope`, keeps a `Channel` to
+ * each peer, and identifies the sender of each received datagram.
  *
  * Code that runs for each message between servers avoids `const name = () => …`. Under `tsx`, that
  * makes a slow call to set the function's name.
@@ -14,7 +14,8 @@ import { describeError, errorCodeOf } from '../cli/failure.ts';
 import { type Address, type Cluster, formatAddress, isLoopback, splitAddress } from '../cluster.ts';
 import { AddressBook, type AddressBookOptions } from './address-book.ts';
 import { type Envelope, isClientName, type RejectedDatagram } from './envelope.ts';
-import { Fragmenter, isFragmentationDatagram, isLongFragment } from './fragmentation.ts';
+import { hasHeader } from './fragment-format.ts';
+import { Channel, type ChannelOptions } from './fragmentation.ts';
 import {
   describeBindError,
   type Family,
@@ -22,6 +23,7 @@ import {
   type OnSendError,
   openSocket,
 } from './open-socket.ts';
+import type { Wire } from './outbox.ts';
 
 /** A received datagram and its sender. */
 export interface Arrival {
@@ -47,16 +49,18 @@ export interface TransportOptions extends Omit<AddressBookOptions, 'now'>, Trans
   /** A server's own listen addresses, at most one per IP family. Clients use an ephemeral port. */
   readonly own?: readonly Address[];
   /**
-   * Whether all servers are on this machine, where no network drops long datagrams. A message is
-   * then fragmented only if the operating system refuses to send it whole.
+   * Whether all servers are on this machine, where no network drops datagrams. A message is then
+   * fragmented only if the operating system refuses to send it whole.
    */
   readonly isLoopbackOnly?: boolean;
   /** Tests whether an unknown server that has the key may send. It arrives like a client. */
   readonly mayMeetServers?: () => boolean;
 }
 
-/** The maximum number of clients for which fragmentation state is kept. The oldest is evicted. */
+/** The maximum number of clients that have a channel. The oldest is evicted. */
 const MAX_FRAGMENTING_CLIENTS = 32;
+/** The bound on a client's incomplete messages: room for a few long values. */
+const MAX_WAITING_CLIENT_BYTES = 512_000;
 
 export class UdpTransport {
   /** The servers' resolved addresses. */
@@ -66,8 +70,9 @@ export class UdpTransport {
   readonly #sockets = new Map<Family, Socket | string>();
   /** The smallest send buffer of the sockets. Some systems refuse to send a longer datagram. */
   maxDatagramBytes = Number.POSITIVE_INFINITY;
-  readonly #peerFragmenter = new Fragmenter(() => performance.now());
-  readonly #clientFragmenter = new Fragmenter(() => performance.now(), MAX_FRAGMENTING_CLIENTS);
+  readonly #serverChannels = new Map<Uid, Channel>();
+  /** The channels of the clients that have sent a probe or a fragment, oldest first. */
+  readonly #clientChannels = new Map<ClientAddress, Channel>();
   #isClosed = false;
 
   constructor(servers: Cluster, options: TransportOptions) {
@@ -136,10 +141,45 @@ export class UdpTransport {
 
   /** Sends a message to a server. It is handed to the operating system before this returns. */
   send(to: Uid, body: Uint8Array, onError: OnSendError = () => {}): void {
-    const sendDatagram = this.#sealAndSend.bind(this, to);
-    if (this.#options.isLoopbackOnly)
-      this.#peerFragmenter.sendWholeIfPossible(to, body, sendDatagram, onError);
-    else this.#peerFragmenter.send(to, body, sendDatagram, onError);
+    this.#serverChannel(to).send(body, onError);
+  }
+
+  /** Tells a server that it may send fragments to us. */
+  probe(to: Uid): void {
+    this.#serverChannel(to).probe();
+  }
+
+  #serverChannel(uid: Uid): Channel {
+    const existing = this.#serverChannels.get(uid);
+    if (existing !== undefined) return existing;
+    const isServer = this.#options.own !== undefined;
+    const channel = this.#createChannel(this.#sealAndSend.bind(this, uid), {
+      fragments: isServer ? 'all' : 'long',
+    });
+    this.#serverChannels.set(uid, channel);
+    return channel;
+  }
+
+  #clientChannel(client: ClientAddress): Channel {
+    const existing = this.#clientChannels.get(client);
+    if (existing !== undefined) return existing;
+    const [oldest] = this.#clientChannels;
+    if (oldest !== undefined && this.#clientChannels.size >= MAX_FRAGMENTING_CLIENTS) {
+      oldest[1].stop();
+      this.#clientChannels.delete(oldest[0]);
+    }
+    const channel = this.#createChannel(this.#sendToClient.bind(this, client), {
+      fragments: 'long',
+      maxWaitingBytes: MAX_WAITING_CLIENT_BYTES,
+    });
+    this.#clientChannels.set(client, channel);
+    return channel;
+  }
+
+  #createChannel(send: Wire['send'], options: ChannelOptions): Channel {
+    const { after, isLoopbackOnly } = this.#options;
+    const wire = { send, after, now: () => performance.now() };
+    return new Channel(wire, isLoopbackOnly ? { ...options, fragments: 'none' } : options);
   }
 
   /**
@@ -161,25 +201,23 @@ export class UdpTransport {
 
   /** Sends a reply to the sender of an `Arrival`, at its `client` address. */
   answer(client: ClientAddress, body: Uint8Array, onError: OnSendError = () => {}): void {
+    const channel = this.#clientChannels.get(client);
+    if (channel === undefined) this.#sendToClient(client, body, onError);
+    else channel.send(body, onError);
+  }
+
+  #sendToClient(client: ClientAddress, body: Uint8Array, onError: OnSendError = () => {}): void {
     // A client is `host:port`, followed by `/name` if it is authenticated.
     const [address = '', name = ''] = client.split('/');
-    const sendDatagram = (datagram: Uint8Array, onDatagramError: OnSendError = () => {}) =>
-      this.#sendTo(
-        splitAddress(address),
-        this.#options.envelope.seal(name, datagram),
-        onDatagramError,
-      );
-    const mayFragment = !this.#options.isLoopbackOnly && this.#clientFragmenter.hasPeer(client);
-    if (mayFragment) this.#clientFragmenter.send(client, body, sendDatagram, onError);
-    else sendDatagram(body, onError);
+    this.#sendTo(splitAddress(address), this.#options.envelope.seal(name, body), onError);
   }
 
   /**
    * Unseals a received datagram: authenticates it and identifies its sender, or returns why it is
-   * rejected. Returns null if there is nothing to deliver, as for a handshake or an incomplete
-   * message.
+   * rejected. Returns the messages to deliver: none for a handshake or a fragment, and several
+   * after a repair.
    */
-  open(bytes: Uint8Array, from: Address): Arrival | (RejectedDatagram & { source: string }) | null {
+  open(bytes: Uint8Array, from: Address): Arrival[] | (RejectedDatagram & { source: string }) {
     const { addressBook } = this;
     const address = formatAddress(from);
     const serverAtAddress = addressBook.ownerOf(address);
@@ -194,7 +232,7 @@ export class UdpTransport {
       // This is a handshake. Send errors are ignored: the next datagram triggers the handshake
       // again.
       for (const answer of unsealed.answers) this.#sendTo(from, answer, () => {});
-      return null;
+      return [];
     }
     const { body } = unsealed;
     const client = unsealed.from === null ? address : `${address}/${unsealed.from}`;
@@ -204,29 +242,20 @@ export class UdpTransport {
     return this.#reassemble({ body, peer, client, source });
   }
 
-  /** Reassembles fragments. Returns the complete message, or null if there is none yet. */
-  #reassemble(arrival: Arrival): Arrival | null {
+  #reassemble(arrival: Arrival): Arrival[] {
     const { body, peer, client } = arrival;
     const isServer = this.#options.own !== undefined;
-    if (peer === null && !(isServer && isFragmentationDatagram(body))) return arrival;
-    if (peer === null && isLongFragment(body)) return null; // it would only take up memory
-    const {
-      whole,
-      answer,
-      repair = [],
-    } = peer === null
-      ? this.#clientFragmenter.receive(client, body)
-      : this.#peerFragmenter.receive(peer, body);
-    if (answer !== null) this.answer(client, answer);
-    for (const datagram of repair) this.answer(client, datagram);
-    if (whole !== null) return { ...arrival, body: whole };
-    return null;
+    if (peer === null && !(isServer && hasHeader(body))) return [arrival];
+    const channel = peer === null ? this.#clientChannel(client) : this.#serverChannel(peer);
+    return channel.receive(body).map((message) => ({ ...arrival, body: message }));
   }
 
   /** Stops sending and receiving. */
   close(): void {
     this.#isClosed = true;
     this.addressBook.close();
+    for (const channels of [this.#serverChannels, this.#clientChannels])
+      for (const channel of channels.values()) channel.stop();
     for (const socket of this.#sockets.values()) if (typeof socket !== 'string') socket.close();
     this.#sockets.clear();
   }

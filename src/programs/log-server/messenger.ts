@@ -9,7 +9,7 @@ import {
 } from '../../datagrams.ts';
 import type { ClientAddress } from '../../environment.ts';
 import { type Address, addressOf, formatAddress, splitAddress } from '../../io/cluster.ts';
-import { SHORT_PROBE } from '../../io/udp/fragmentation.ts';
+import { PROBE } from '../../io/udp/fragmentation.ts';
 import type { LogReplica } from '../../learn/textbook/log-replica.ts';
 import { isLogMessage } from '../../learn/textbook/log-schemas.ts';
 import type { Message } from '../../learn/textbook/textbook-log.ts';
@@ -33,7 +33,7 @@ export class LogMessenger {
   /** Passes each valid message to the replica, and the reason for each other one to `onIgnored`. */
   listen(replica: LogReplica, onIgnored: (why: string) => void): void {
     this.#socket.on('message', (bytes, source) => {
-      if (bytes.equals(SHORT_PROBE)) return; // a client sends it before each retry
+      if (bytes.equals(PROBE)) return; // a client sends it before each retry
       const why = this.#receive(replica, bytes, source);
       if (why !== undefined) onIgnored(why);
     });

@@ -1,186 +1,301 @@
-/** Tests fragmentation of long messages, on networks with and without a small MTU. */
+/** Tests two channels on a simulated network, whose packets are as long as its MTU. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MAX_MESSAGE_BYTES } from '../../../src/datagrams.ts';
-import { Fragmenter, SAFE_DATAGRAM_BYTES } from '../../../src/io/udp/fragmentation.ts';
+import {
+  decode,
+  encode,
+  FRAGMENT_BYTES,
+  hasHeader,
+  KIND,
+  SAFE_DATAGRAM_BYTES,
+  WINDOW,
+} from '../../../src/io/udp/fragment-format.ts';
+import { Channel, type ChannelOptions } from '../../../src/io/udp/fragmentation.ts';
+import { Random } from '../../../src/simulator/world/random.ts';
 
-const message = (length: number, byte = 120) => new Uint8Array(length).fill(byte);
+const MTU_BYTES = 1_472;
+const DELAY_MS = 0.5;
 
-/** Two servers, joined by a network that drops datagrams longer than `mtuBytes` bytes. */
+let messageCount = 0;
+/** Returns a message that differs from all others, in every fragment. */
+const messageOf = (length: number) => Buffer.alloc(length, `{${++messageCount}} `);
+
+/** A sender and a receiver. Time passes only in `wait`. */
 class Pair {
   nowMs = 0;
-  mtuBytes = 65_507;
-  readonly a = new Fragmenter(() => this.nowMs);
-  b: Fragmenter | null = new Fragmenter(() => this.nowMs);
-  /** The number of datagrams that the last message took, not counting a probe. */
-  datagramCount = 0;
+  /** The datagrams of the sender, and of the receiver. */
+  readonly sent: Uint8Array[] = [];
+  readonly answers: Uint8Array[] = [];
+  readonly delivered: { message: Buffer; atMs: number }[] = [];
+  isLost = (_datagram: Uint8Array, _isFromSender: boolean) => false;
+  delayMs = () => DELAY_MS;
+  maxSendBytes = Number.POSITIVE_INFINITY;
+  sender: Channel;
+  receiver: Pick<Channel, 'receive'>;
+  readonly #events = new Set<{ atMs: number; action: () => void }>();
 
-  /**
-   * Sends a message from A to B, dropping datagram number `dropIndex`. Returns what B reassembles.
-   */
-  send(payload: Uint8Array, dropIndex = -1): Uint8Array | null {
-    const { datagrams, probe } = this.a.datagramsFor('B', payload);
-    this.datagramCount = datagrams.length;
-    const arrived = [...datagrams, ...(probe === null ? [] : [probe])].filter((datagram, index) => {
-      return datagram.length <= this.mtuBytes && index !== dropIndex;
-    });
-    let reassembled: Uint8Array | null = null;
-    for (const datagram of arrived) {
-      if (this.b === null) {
-        if (datagram[0] === 120) reassembled = datagram;
-        continue;
-      }
-      const { whole, answer } = this.b.receive('A', datagram);
-      if (whole !== null) reassembled = whole;
-      if (answer !== null)
-        assert.deepEqual(this.a.receive('B', answer), { whole: null, answer: null });
-    }
-    return reassembled === null ? null : Uint8Array.from(reassembled);
+  constructor(fragments: ChannelOptions['fragments'] = 'all') {
+    this.sender = this.open(true, { fragments });
+    this.receiver = this.open(false, { fragments });
   }
-}
 
-test('Fragmenter starts fragmenting after a small MTU drops the first long message', () => {
-  const pair = new Pair();
-  pair.mtuBytes = 1_232;
-  assert.equal(pair.send(message(40_000)), null);
-  for (const length of [40_000, SAFE_DATAGRAM_BYTES + 1, 65_000, 1_500]) {
-    pair.nowMs += 1_000;
-    assert.deepEqual(pair.send(message(length)), message(length));
-  }
-  assert.equal(pair.send(message(40_000), 7), null, 'one fragment was lost');
-  assert.deepEqual(pair.send(message(40_000)), message(40_000));
-});
-
-test('Fragmenter does not fragment while its probes show that large datagrams arrive', () => {
-  const pair = new Pair();
-  const datagramCounts = [121, 122, 123, 124].map((byte) => {
-    pair.nowMs += 1_000;
-    assert.deepEqual(pair.send(message(10_000, byte)), message(10_000, byte));
-    return pair.datagramCount;
-  });
-  assert.deepEqual(datagramCounts, [1, 10, 1, 1]);
-});
-
-test('Fragmenter fragments again 5 s after the network begins to drop long datagrams', () => {
-  const pair = new Pair();
-  pair.send(message(10_000));
-  pair.nowMs += 1_000;
-  pair.send(message(10_000)); // with a probe of this length, which B acknowledges
-  pair.mtuBytes = 1_232;
-  assert.equal(pair.send(message(10_000, 121)), null);
-  pair.nowMs += 5_000;
-  assert.deepEqual(pair.send(message(10_000, 122)), message(10_000, 122));
-});
-
-for (const [mtuBytes, expected] of [
-  [65_507, [166, 166, 3, 3]],
-  [9_216, [166, 166, 166, 166]],
-] as const) {
-  test(`a large batch crosses a path that carries ${mtuBytes} bytes`, () => {
+  /** Returns a pair whose channels have probed each other. */
+  static connected(): Pair {
     const pair = new Pair();
-    pair.mtuBytes = mtuBytes;
-    const datagramCounts = [121, 122, 123, 124].map((byte) => {
-      pair.nowMs += 1_000;
-      assert.deepEqual(pair.send(message(180_000, byte)), message(180_000, byte));
-      return pair.datagramCount;
-    });
-    assert.deepEqual(datagramCounts, expected);
+    pair.sender.probe();
+    pair.wait(2).sent.length = 0;
+    pair.answers.length = 0;
+    return pair;
+  }
+
+  open(isSender: boolean, options: ChannelOptions = { fragments: 'all' }): Channel {
+    const arrive = (datagram: Uint8Array) => {
+      for (const message of (isSender ? this.receiver : this.sender).receive(datagram))
+        this.delivered.push({ message: Buffer.from(message), atMs: this.nowMs });
+    };
+    const wire = {
+      now: () => this.nowMs,
+      after: (delayMs: number, action: () => void) => this.#after(delayMs, action),
+      send: (datagram: Uint8Array, onError = (_why: string, _isTooLong: boolean) => {}) => {
+        if (datagram.length > this.maxSendBytes)
+          return void this.#after(0, () => onError('', true));
+        (isSender ? this.sent : this.answers).push(datagram);
+        if (!this.isLost(datagram, isSender)) this.#after(this.delayMs(), () => arrive(datagram));
+      },
+    };
+    return new Channel(wire, options);
+  }
+
+  /** Sends a message of each length, and returns them. */
+  send(...lengths: number[]): Buffer[] {
+    const messages = lengths.map(messageOf);
+    for (const message of messages) this.sender.send(message, assert.fail);
+    return messages;
+  }
+
+  wait(durationMs: number): this {
+    const endMs = this.nowMs + durationMs;
+    for (;;) {
+      const [next] = [...this.#events].sort((a, b) => a.atMs - b.atMs);
+      if (next === undefined || next.atMs > endMs) break;
+      this.#events.delete(next);
+      this.nowMs = next.atMs;
+      next.action();
+    }
+    this.nowMs = endMs;
+    return this;
+  }
+
+  get isQuiet(): boolean {
+    return this.#events.size === 0;
+  }
+
+  assertDelivered(messages: readonly Buffer[]): void {
+    assert.equal(this.delivered.length, messages.length);
+    for (const [at, message] of messages.entries())
+      assert.ok(this.delivered[at]?.message.equals(message), `message ${at}`);
+  }
+
+  /** Loses the first datagram of the sender that `matches`. */
+  loseOnce(matches: (datagram: ReturnType<typeof decode>) => boolean): void {
+    const { isLost } = this;
+    let isArmed = true;
+    this.isLost = (datagram, isFromSender) => {
+      if (!(isArmed && isFromSender && hasHeader(datagram) && matches(decode(datagram))))
+        return isLost(datagram, isFromSender);
+      isArmed = false;
+      return true;
+    };
+  }
+
+  #after(delayMs: number, action: () => void) {
+    const event = { atMs: this.nowMs + delayMs, action };
+    this.#events.add(event);
+    return { cancel: () => void this.#events.delete(event) };
+  }
+}
+
+test('Channel sends whole messages, and a probe a second, to a peer that ignores probes', () => {
+  const pair = new Pair();
+  pair.receiver = { receive: (datagram) => (hasHeader(datagram) ? [] : [datagram]) };
+  const messages = pair.send(20, 30_000, 20);
+  pair.wait(999).assertDelivered(messages);
+  assert.equal(pair.sent.filter(hasHeader).length, 1);
+});
+
+test('Channel sends one datagram for each message, and nothing else, under load without loss', () => {
+  const pair = Pair.connected();
+  const messages = Array.from({ length: 3 * WINDOW }, (_, n) => {
+    pair.wait(1);
+    return pair.send(n % 100 === 0 ? 60_000 : 100);
+  }).flat();
+  pair.wait(1).assertDelivered(messages);
+  assert.deepEqual([pair.sent.length, pair.answers.length], [messages.length, 0]);
+  assert.equal(pair.wait(10).isQuiet, true);
+  assert.deepEqual([pair.sent.length, pair.answers.length], [messages.length + 1, 1]);
+});
+
+test('Channel repairs a gap in one round trip, and lets no message overtake it', () => {
+  const pair = Pair.connected();
+  const messages = pair.send(100);
+  pair.loseOnce(() => true);
+  messages.push(...pair.send(100, 100));
+  pair.wait(3 * DELAY_MS).assertDelivered(messages);
+});
+
+test('Channel repairs a lost last message, also if its end mark and the report are lost', () => {
+  const pair = Pair.connected();
+  pair.send(100);
+  pair.wait(20).delivered.length = 0;
+  pair.isLost = (_datagram, isFromSender) => !isFromSender && pair.answers.length === 2;
+  pair.loseOnce(({ kind }) => kind === KIND.orderedFragments);
+  pair.loseOnce(({ kind }) => kind === KIND.endMark);
+  const messages = pair.send(15_000);
+  pair.wait(50).assertDelivered(messages);
+  assert.equal(pair.wait(50).isQuiet, true);
+});
+
+for (const lossShare of [0.02, 0.05, 0.2]) {
+  test(`Channel delivers each message once and in order, at ${100 * lossShare} % loss`, () => {
+    for (let seed = 1; seed <= 10; seed += 1) {
+      const [pair, random] = [Pair.connected(), new Random(seed, 'loss')];
+      const messages = pair.send(100);
+      pair.wait(1).delayMs = () => DELAY_MS + (random.chance(0.02) ? 2 * random.next() : 0);
+      pair.isLost = ({ length }) =>
+        !random.chance((1 - lossShare) ** Math.ceil(length / MTU_BYTES));
+      for (let count = 0; count < 60; count += 1) {
+        messages.push(...pair.send(random.pick([100, 1_500, 15_000, 33_000, 180_000])));
+        pair.wait(random.pick([0, 1, 30]));
+      }
+      pair.wait(lossShare < 0.1 ? 100 : 1_000).assertDelivered(messages);
+      const total = (all: Uint8Array[]) => all.reduce((sum, { length }) => sum + length, 0);
+      assert.ok(total(pair.sent) < (1.2 + 3 * lossShare) * total(messages), `seed ${seed}`);
+    }
   });
 }
 
-test('the receiver of a large batch gets its lost fragments without a retransmission', () => {
-  const [sender, receiver] = [new Fragmenter(() => 0), new Fragmenter(() => 0)];
-  const inFlight = [...sender.datagramsFor('B', message(180_000)).datagrams];
-  const lengths = [];
-  for (const [index, datagram] of inFlight.entries()) {
-    if (index % 10 === 0) continue;
-    const { whole, answer } = receiver.receive('A', datagram);
-    if (whole !== null) lengths.push(whole.length);
-    if (answer !== null) inFlight.push(...(sender.receive('B', answer).repair ?? []));
-  }
-  assert.deepEqual(lengths, [180_000]);
-});
-
-test('retransmissions complete a message of which a receive buffer holds only a third', () => {
-  const [sender, receiver] = [new Fragmenter(() => 0), new Fragmenter(() => 0)];
-  const results = [1, 2, 3, 4].flatMap(() => {
-    const burst = sender.datagramsFor('B', message(180_000)).datagrams.slice(0, 55);
-    return burst.flatMap((datagram) => receiver.receive('A', datagram).whole?.length ?? []);
+for (const [obstacle, prepare] of Object.entries({
+  'a network that drops long datagrams': (pair: Pair) => {
+    pair.isLost = ({ length }) => length > SAFE_DATAGRAM_BYTES;
+  },
+  'a system that refuses to send them': (pair: Pair) => {
+    pair.maxSendBytes = 9_216;
+  },
+  'a receive buffer that holds 50 datagrams': (pair: Pair) => {
+    let [atMs, count] = [0, 0];
+    pair.isLost = ({ length }, isFromSender) => {
+      if (pair.nowMs > atMs) [atMs, count] = [pair.nowMs, 0];
+      return isFromSender && (length > SAFE_DATAGRAM_BYTES || ++count > 50);
+    };
+  },
+})) {
+  test(`Channel gets the longest message past ${obstacle} within 50 ms`, () => {
+    const pair = Pair.connected();
+    const messages = pair.send(100);
+    prepare(pair);
+    messages.push(...pair.send(MAX_MESSAGE_BYTES));
+    pair.wait(50).assertDelivered(messages);
   });
-  assert.deepEqual(results, [180_000]);
+}
+
+test('Channel uses short datagrams for a second after a loss', () => {
+  const pair = Pair.connected();
+  pair.send(100);
+  pair.loseOnce(() => true);
+  pair.send(100, 100);
+  const datagramsOfLongMessage = (afterMs: number) => {
+    pair.wait(afterMs).sent.length = 0;
+    pair.send(10 * FRAGMENT_BYTES);
+    return pair.sent.length;
+  };
+  assert.deepEqual([datagramsOfLongMessage(900), datagramsOfLongMessage(200)], [10, 1]);
 });
 
-const accept = (seq: number, text: string) =>
-  new TextEncoder().encode(JSON.stringify({ type: 'accept', seq, value: text.repeat(10_000) }));
+test('Channel on loopback repairs the fragments of a message that the system refuses whole', () => {
+  const pair = new Pair('none');
+  pair.maxSendBytes = 9_216;
+  pair.loseOnce(({ index }) => index === 3);
+  const messages = pair.send(100, 12_000);
+  pair.wait(10).assertDelivered(messages);
+  assert.equal(hasHeader(pair.sent[0] ?? assert.fail()), false);
+});
 
-test('a retransmission completes the fragments of its original, even of one sent whole', () => {
+test('Channel gives up a message that never gets through, and does not spin meanwhile', () => {
+  const pair = Pair.connected();
+  const messages = pair.send(100);
+  pair.isLost = ({ length }) => length > 500;
+  pair.send(1_000);
+  for (let beat = 0; beat < 25; beat += 1) messages.push(...pair.wait(100).send(100));
+  pair.wait(100).assertDelivered(messages);
+  assert.ok(pair.sent.length < 500, `${pair.sent.length} datagrams`);
+});
+
+test('Channel falls quiet if its peer is gone', () => {
+  const pair = Pair.connected();
+  pair.isLost = () => true;
+  pair.send(100);
+  assert.equal(pair.wait(3_000).isQuiet, true);
+  assert.ok(pair.sent.length <= 10);
+});
+
+test('Channel goes on after either side restarts, and repeats only one message to a new receiver', () => {
+  const pair = Pair.connected();
+  const messages = pair.send(100, 100, 100);
+  messages.push(...messages.slice(-1));
+  pair.wait(1).receiver = pair.open(false);
+  pair.wait(20);
+  messages.push(...pair.send(5_000));
+  pair.wait(20).sender = pair.open(true);
+  for (const _ of [1, 2]) messages.push(...pair.wait(20).send(5_000));
+  pair.wait(20).assertDelivered(messages);
+});
+
+test('Channel sends whole messages again if its peer has become a program without fragments', () => {
+  const pair = Pair.connected();
+  pair.wait(1_000).sender.receive(messageOf(100));
+  pair.send(100);
+  assert.equal(hasHeader(pair.sent[0] ?? assert.fail()), false);
+});
+
+test('Channel exchanges plain fragments with release 3.0, which retransmits under one number', () => {
   const pair = new Pair();
-  for (const text of 'ab') {
-    pair.nowMs += 1_000;
-    pair.send(accept(1, text));
+  pair.isLost = () => true;
+  pair.sender.receive(encode({ kind: KIND.probeAck, number: 9 }));
+  pair.send(100, 2 * FRAGMENT_BYTES);
+  const kinds = pair.sent.map((datagram) =>
+    hasHeader(datagram) ? decode(datagram).kind : 'whole',
+  );
+  assert.deepEqual(kinds, ['whole', KIND.probe, KIND.fragment, KIND.fragment]);
+
+  const receive = (number: number, index: number) => {
+    const fragment = encode({
+      kind: KIND.fragment,
+      number,
+      index,
+      count: 2,
+      payload: messageOf(9),
+    });
+    return pair.receiver.receive(fragment).length;
+  };
+  const arrivals = [7, 9, 9, 9, 9, 7, 7, 7].map((number, at) => receive(number, at % 2));
+  assert.deepEqual(arrivals, [0, 0, 1, 0, 1, 1, 0, 1]);
+});
+
+test('Channel ignores malformed datagrams, and bounds the messages that wait', () => {
+  const receiver = new Pair().open(false, { fragments: 'long', maxWaitingBytes: 10_000 });
+  const random = new Random(1, 'noise');
+  for (let count = 0; count < 2_000; count += 1) {
+    const field = () => random.pick([0, 1, 2, 200, 0xffff]);
+    const payload = new Uint8Array(random.pick([0, 3, 4, FRAGMENT_BYTES, 5_000]));
+    const kind = 1 + random.below(KIND.report);
+    const datagram = encode({ kind, number: field(), index: field(), count: field(), payload });
+    for (const { length } of receiver.receive(datagram)) assert.ok(length <= MAX_MESSAGE_BYTES);
   }
-  assert.equal(pair.send(accept(2, 'c'), 0), null);
-  assert.equal(pair.datagramCount, 1);
-  assert.equal(pair.send(accept(3, 'c'), 4), null);
-  assert.deepEqual(pair.send(accept(4, 'c'), 5), accept(4, 'c'));
-});
-
-test('the fragments of one message never complete another of the same length', () => {
-  const pair = new Pair();
-  pair.mtuBytes = 1_232;
-  pair.send(accept(1, 'a'));
-  assert.equal(pair.send(accept(2, 'b'), 4), null);
-  assert.equal(pair.send(accept(3, 'c'), 5), null);
-  assert.deepEqual(pair.send(accept(4, 'b'), 5), accept(4, 'b'));
-});
-
-test('Fragmenter sends whole messages to a peer that does not support fragments', () => {
-  const pair = new Pair();
-  pair.b = null;
-  for (let second = 0; second < 60; second += 1) {
-    pair.nowMs = second * 1_000;
-    assert.deepEqual(pair.send(message(10_000)), message(10_000));
-    assert.equal(pair.datagramCount, 1);
-  }
-});
-
-test('Fragmenter discards old incomplete messages and malformed fragments', () => {
-  const fragmenter = new Fragmenter(() => 0);
-  const nothing = { whole: null, answer: null };
-  const fragment = (number: number, index: number, count: number) =>
-    Uint8Array.from([1, 0, 0, 0, number, 0, index, 0, count, 120]);
-  assert.deepEqual(fragmenter.receive('B', fragment(1, 0, 2)), nothing);
-  for (let number = 2; number < 20; number += 1) fragmenter.receive('B', fragment(number, 0, 2));
-  assert.deepEqual(fragmenter.receive('B', fragment(1, 1, 2)), nothing);
-  assert.deepEqual(fragmenter.receive('B', fragment(30, 5, 2)), nothing);
-  assert.deepEqual(fragmenter.receive('B', fragment(30, 0, 0)), nothing);
-  assert.deepEqual(fragmenter.receive('B', fragment(30, 0, 255)), nothing);
-  assert.equal(fragmenter.receive('B', fragment(19, 1, 2)).whole?.length, 2);
-});
-
-test('Fragmenter tracks a limited number of senders, and rejects oversized fragments', () => {
-  const fragmenter = new Fragmenter(() => 0, 3);
-  const [first = message(0), second = message(0)] = new Fragmenter(() => 0).splitIntoFragments(
-    'B',
-    message(2_000),
-  );
-  for (const client of ['a', 'b', 'c', 'd']) fragmenter.receive(client, first);
-  assert.deepEqual(
-    ['a', 'b', 'c', 'd'].map((client) => fragmenter.hasPeer(client)),
-    [false, true, true, true],
-  );
-  assert.deepEqual(fragmenter.receive('d', second).whole, Buffer.from(message(2_000)));
-  const long = Buffer.concat([second, message(MAX_MESSAGE_BYTES)]);
-  assert.deepEqual(fragmenter.receive('b', long), { whole: null, answer: null });
-  assert.deepEqual(fragmenter.receive('b', second).whole, Buffer.from(message(2_000)));
-});
-
-test('Fragmenter never combines fragments from before and after a restart of the sender', () => {
-  const receiver = new Fragmenter(() => 0);
-  const messages = [new Uint8Array(2_500).fill(1), new Uint8Array(2_500).fill(2)];
-  const [before = [], after = []] = messages.map((message) =>
-    new Fragmenter(() => 0).splitIntoFragments('B', message),
-  );
-  assert.equal(receiver.receive('A', before[0] as Uint8Array).whole, null);
-  for (const fragment of after.slice(1)) assert.equal(receiver.receive('A', fragment).whole, null);
+  const half = (number: number, index: number) =>
+    receiver.receive(
+      encode({ kind: KIND.fragment, number, index, count: 2, payload: messageOf(9) }),
+    );
+  for (let number = 5_000; number < 5_010; number += 1) half(number, 0);
+  assert.deepEqual([half(5_009, 1).length, half(5_000, 1).length], [1, 0]);
 });

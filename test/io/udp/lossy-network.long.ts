@@ -8,7 +8,7 @@ import {
   assertPrints,
   type Cluster,
   client,
-  prepareCluster,
+  startCluster,
   startProgram,
   TEST_TIMEOUT_MS,
 } from '../../support/processes.ts';
@@ -16,6 +16,13 @@ import { projectUrl } from '../../support/project.ts';
 
 const VALUE = randomBytes(15_000).toString('hex');
 const PATIENT = ['--timeout', `${TEST_TIMEOUT_MS}`];
+
+/** Returns a store whose servers have all run once, so that any two of them can go on. */
+async function foundStore(t: TestContext): Promise<Cluster> {
+  const cluster = await startCluster(t, { flags: ['--store', '--heartbeats'] });
+  await Promise.all(cluster.servers.map((server) => server.interrupt()));
+  return cluster;
+}
 
 /** Starts a store with these faults of `lossy-socket.mjs`. */
 function start(t: TestContext, cluster: Cluster, uid: string, faults: string) {
@@ -26,14 +33,14 @@ function start(t: TestContext, cluster: Cluster, uid: string, faults: string) {
 }
 
 test('a long value is chosen although every transmission loses a part of it', async (t) => {
-  const cluster = await prepareCluster(t);
+  const cluster = await foundStore(t);
   start(t, cluster, 'A', 'loses-every=13');
   start(t, cluster, 'B', 'loses-every=13&follower');
   assertPrints(await client(cluster, 'A', `set key ${VALUE}`, ...PATIENT), /ok/);
 });
 
 test('a new master fetches a long accepted link, although every promise loses a part', async (t) => {
-  const cluster = await prepareCluster(t);
+  const cluster = await foundStore(t);
   const a = start(t, cluster, 'A', '');
   const b = start(t, cluster, 'B', 'follower&dies-after-long-accept');
   const args = ['A', `set key ${VALUE}`, '--cluster', cluster.clusterFile, ...PATIENT];
@@ -65,7 +72,7 @@ function acceptLargeBatch(cluster: Cluster, uids: readonly string[]) {
 
 for (const fault of ['loses-every=3', 'small-receive-buffer', 'small-send-buffer']) {
   test(`one of two candidates gets a large accepted batch chosen: ${fault}`, async (t) => {
-    const cluster = await prepareCluster(t);
+    const cluster = await foundStore(t);
     const uids = ['B', 'C'];
     const servers = uids.map((uid) => start(t, cluster, uid, ''));
     for (const uid of uids) assertPrints(await client(cluster, uid, 'set a 1', ...PATIENT), /ok/);

@@ -11,7 +11,13 @@ import { Throttle } from '../../../src/io/throttle.ts';
 import { Turns } from '../../../src/io/turns.ts';
 import { createEnvelope } from '../../../src/io/udp/encrypted-envelope.ts';
 import { createSharedKey, NO_AUTHENTICATION } from '../../../src/io/udp/envelope.ts';
-import { Fragmenter, SAFE_DATAGRAM_BYTES } from '../../../src/io/udp/fragmentation.ts';
+import {
+  encode,
+  FRAGMENT_BYTES,
+  KIND,
+  SAFE_DATAGRAM_BYTES,
+} from '../../../src/io/udp/fragment-format.ts';
+import { PROBE } from '../../../src/io/udp/fragmentation.ts';
 import { MemberTracker } from '../../../src/io/udp/member-tracker.ts';
 import { openSocket, SEND_BUFFER_BYTES } from '../../../src/io/udp/open-socket.ts';
 import { PeerCheck } from '../../../src/io/udp/peer-check.ts';
@@ -411,7 +417,7 @@ async function openPeer(t: TestContext) {
   socket.bind(0, HOST);
   await once(socket, 'listening');
   const arrived: Buffer[] = [];
-  socket.on('message', (bytes) => arrived.push(bytes));
+  socket.on('message', (bytes) => bytes.equals(PROBE) || arrived.push(bytes));
   const datagrams = async (count: number) => {
     while (arrived.length < count) await once(socket, 'message');
     return arrived;
@@ -591,20 +597,16 @@ test('a messenger with isLoopbackOnly reassembles a fragmented message', async (
   const { port, waitForEvents, received } = await openA(t, `${HOST}:${peer.port}`, {
     isLoopbackOnly: true,
   });
-  const peerFragmenter = new Fragmenter(() => 0);
   const id = 'A-0123abcd-1';
   const proposal = { instanceNumber: 3, proposalId: { number: 2, uid: 'B' } };
   const proposalValue = { update: 'x'.repeat(30_000), id };
   const long: PeerMessage = { type: 'accept', ...proposal, proposalValue };
   const bytes = encodeDatagram(1, long, 'A B');
-  const { probe } = peerFragmenter.datagramsFor('A', bytes);
-  assert.ok(probe);
-  peer.send(port, probe);
-  const [answer] = await peer.datagrams(1);
-  assert.deepEqual(peerFragmenter.receive('A', answer as Buffer).whole, null);
-  const parts = peerFragmenter.datagramsFor('A', bytes).datagrams;
-  assert.ok(parts.length > 20);
-  for (const part of parts) peer.send(port, part);
+  const count = Math.ceil(bytes.length / FRAGMENT_BYTES);
+  for (let index = 0; index < count; index += 1) {
+    const payload = bytes.subarray(index * FRAGMENT_BYTES, (index + 1) * FRAGMENT_BYTES);
+    peer.send(port, encode({ kind: KIND.fragment, index, count, payload }));
+  }
   await waitForEvents('receive', 1);
   assert.deepEqual(received, ['B: accept']);
 });
@@ -620,7 +622,7 @@ test('isShortEnough returns whether a link fits the maximum datagram size', () =
 test('a server fragments replies only for the last 32 clients that sent fragments', async (t) => {
   const clients = await Promise.all([1, 2, 3].map(() => openSocket({ host: HOST, port: 0 })));
   const own = [{ host: HOST, port: 0 }];
-  const after = () => assert.fail('unexpected timer');
+  const after = () => ({ cancel() {} });
   const listener = { receive: assert.fail, failed: assert.fail, tell: () => {} };
   const transport = new UdpTransport(new Map(), {
     ...listener,
@@ -632,10 +634,7 @@ test('a server fragments replies only for the last 32 clients that sent fragment
   await transport.openSockets();
 
   const [stranger = 0, first = 0, second = 0] = clients.map((client) => client.address().port);
-  const [part = new Uint8Array()] = new Fragmenter(() => 0).splitIntoFragments(
-    'B',
-    new Uint8Array(2_000),
-  );
+  const part = encode({ kind: KIND.fragment, count: 2, payload: new Uint8Array(9) });
   const others = Array.from({ length: 31 }, (_, index) => 1 + index);
   for (const port of [first, second, ...others]) transport.open(part, { host: HOST, port });
 
