@@ -31,6 +31,15 @@ export const RACE_INTERVAL_MS = 100;
 const MAX_WRITE_LENGTH = 1_000;
 const NEVER = Number.NEGATIVE_INFINITY;
 
+/** Whom the master has asked to accept the link of the open instance. */
+type Asked =
+  /** All followers at once. Those that answer first are the fastest. */
+  | { readonly whom: 'all, in a race'; readonly startMs: number }
+  /** Only the fastest, until the `timeout`. */
+  | { readonly whom: 'the fastest'; readonly timeout: Timer }
+  | { readonly whom: 'all, after a timeout' }
+  | { readonly whom: 'nobody' };
+
 /**
  * Leaves followers out of the accepts for the writes of `ownClient`. `Base` must include
  * `OneLearner`.
@@ -42,13 +51,10 @@ export function ThriftyAccepts<TBase extends Constructor<OneLearner>>(
   return class ThriftyAccepts extends Base implements ReplicatedValue {
     /** The latest write of `ownClient`. */
     #ownRequest: RequestId | null = null;
-    /** When an accept of the open instance went to all followers; null if none did. */
-    #raceStartMs: number | null = null;
-    /** The followers that have answered that accept, or the one of the last race. */
+    #asked: Asked = { whom: 'nobody' };
+    /** The followers that have answered in the latest race. */
     #fastest: readonly Uid[] = [];
     #fastestUntilMs = NEVER;
-    /** Set while only the fastest followers have the accept of the open instance. */
-    #timeout: Timer | null = null;
     /** The `chosen_id` for the fastest followers, while the client gets its answer first. */
     #announcement: { readonly message: ChosenId; readonly timer: Timer } | null = null;
     /** The first instance whose link the other followers lack, if there is one. */
@@ -84,25 +90,31 @@ export function ThriftyAccepts<TBase extends Constructor<OneLearner>>(
     #askFastest(accept: Accept): void {
       const { clock, messenger } = this.environment;
       messenger.send(this.#fastest, accept);
-      this.#timeout?.cancel();
-      this.#timeout = clock.after(THRIFTY_TIMEOUT_MS, () => {
-        this.#timeout = null;
+      const timeout = clock.after(THRIFTY_TIMEOUT_MS, () => {
+        this.#setAsked({ whom: 'all, after a timeout' });
         this.#fastestUntilMs = NEVER;
         this.#catchUpOthers();
         messenger.send(this.#others, accept);
       });
+      this.#setAsked({ whom: 'the fastest', timeout });
+    }
+
+    #setAsked(asked: Asked): void {
+      if (this.#asked.whom === 'the fastest') this.#asked.timeout.cancel();
+      this.#asked = asked;
     }
 
     // Finding the fastest followers.
 
     #startRace(): void {
-      this.#raceStartMs ??= this.environment.clock.now();
+      if (this.#asked.whom !== 'all, in a race')
+        this.#setAsked({ whom: 'all, in a race', startMs: this.environment.clock.now() });
       this.#fastest = [];
       this.#fastestUntilMs = NEVER;
     }
 
     protected override receiveAccepted(from: Uid, message: Accepted): void {
-      const isFinisher = this.#raceStartMs !== null && this.#others.includes(from);
+      const isFinisher = this.#asked.whom === 'all, in a race' && this.#others.includes(from);
       if (isFinisher) this.#fastest = [...this.#fastest, from];
       super.receiveAccepted(from, message);
     }
@@ -110,12 +122,12 @@ export function ThriftyAccepts<TBase extends Constructor<OneLearner>>(
     protected override advanced(link: Link | null): void {
       super.advanced(link);
       const nowMs = this.environment.clock.now();
-      const wasQuick = nowMs < (this.#raceStartMs ?? NEVER) + THRIFTY_TIMEOUT_MS;
+      const asked = this.#asked;
+      const wasQuick =
+        asked.whom === 'all, in a race' && nowMs < asked.startMs + THRIFTY_TIMEOUT_MS;
       const hasWinners = this.#fastest.length > 0 && this.#others.length > 0;
       if (wasQuick && hasWinners) this.#fastestUntilMs = nowMs + RACE_INTERVAL_MS;
-      this.#raceStartMs = null;
-      this.#timeout?.cancel();
-      this.#timeout = null;
+      this.#setAsked({ whom: 'nobody' });
     }
 
     // Telling the followers what is chosen.
@@ -125,7 +137,7 @@ export function ThriftyAccepts<TBase extends Constructor<OneLearner>>(
       message: ChosenId,
       isForAll = false,
     ): void {
-      if (this.#timeout === null) return super.announceChosen(peers, message, isForAll);
+      if (this.#asked.whom !== 'the fastest') return super.announceChosen(peers, message, isForAll);
       const { clock } = this.environment;
       this.#announcement = { message, timer: clock.after(0, () => this.#announceToFastest()) };
       this.#lag ??= {
@@ -151,7 +163,7 @@ export function ThriftyAccepts<TBase extends Constructor<OneLearner>>(
     }
 
     override stop(): void {
-      this.#timeout?.cancel();
+      this.#setAsked({ whom: 'nobody' });
       this.#announceToFastest();
       this.#catchUpOthers();
       super.stop();

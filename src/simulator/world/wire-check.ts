@@ -2,6 +2,7 @@
  * Validates what a simulated server sends, as the socket of a real receiver does. The simulated
  * network passes objects, so it would deliver a message that no real server or client takes.
  */
+import { MAX_DATAGRAM_BYTES, MAX_MESSAGE_BYTES } from '../../datagrams.ts';
 import type { Message } from '../../messages.ts';
 import type { ReplicatedValue } from '../../replicated-value.ts';
 import { decodeDatagram, encodeDatagram, MESSAGE_SCHEMAS } from '../../trace/all-datagrams.ts';
@@ -15,7 +16,8 @@ export function checkMessage<Sent extends Message>(
   kind: 'peer' | 'reply',
   message: Sent,
 ): Sent {
-  const decoded = decodeDatagram(encodeDatagram(0, message), sender.knownServers);
+  const maxBytes = kind === 'peer' ? MAX_MESSAGE_BYTES : MAX_DATAGRAM_BYTES;
+  const decoded = decodeDatagram(encodeDatagram(0, message), sender.knownServers, null, maxBytes);
   if ('rejected' in decoded) fail(message, decoded.rejected);
   if (!Object.hasOwn(MESSAGE_SCHEMAS[kind], message.type)) {
     fail(message, `its schema is not in MESSAGE_SCHEMAS.${kind}`);
