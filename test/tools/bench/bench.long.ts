@@ -156,8 +156,8 @@ test('the leaderless benchmark says how long it takes before it measures', async
 
 test('the benchmark rejects incompatible flags', async () => {
   for (const [flags, message] of [
-    ['--against etcd', '--against supports only etcd, and requires --store'],
-    ['--store --against zookeeper', '--against supports only etcd, and requires --store'],
+    ['--against etcd', '--against supports only etcd, and requires --store or --loss'],
+    ['--store --against zookeeper', '--against supports only etcd, and requires --store or --loss'],
     ['--delay 20', '--delay requires --store or --catch-up'],
   ] as const) {
     const { code, stderr } = await run(BENCH, ...flags.split(' '));

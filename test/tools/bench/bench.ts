@@ -20,6 +20,8 @@ import { etcdVersion } from './etcd.ts';
 import { leaderlessTables } from './leaderless.ts';
 import { benchLeaderlessThroughput } from './leaderless-processes.ts';
 import { benchLongLog } from './long-log.ts';
+import { benchLoss } from './loss.ts';
+import { enterNamespace } from './lossy-network.ts';
 import { BenchProcesses, CAN_PIN_TO_CORE, KINDS, type Kind } from './processes.ts';
 import { progress } from './progress.ts';
 import {
@@ -59,12 +61,12 @@ interface Settings {
   readonly hasMemory: boolean;
   readonly outputFile: string;
   /** If set, only this is measured. */
-  readonly only: 'saves' | 'restart' | 'long run' | 'leaderless' | 'textbook' | null;
+  readonly only: 'saves' | 'restart' | 'long run' | 'leaderless' | 'textbook' | 'loss' | null;
   /** The number of links for `--restart` and `--long-run`. */
   readonly links: number;
   /** The delay of datagrams between servers; null: delay is not measured. */
   readonly delayMs: number | null;
-  /** The settings of `--store`, or null without that flag. */
+  /** The settings of `--store` and `--loss`, or null without those flags. */
   readonly storeSettings: StoreSettings | null;
 }
 
@@ -90,7 +92,7 @@ function readSettings(args: readonly string[]): Settings {
     .description('Measures latency and speed, in proportion to what this machine can do.')
     .option('--rounds <N>', 'interleaved rounds; a ratio needs six for its spread', '20')
     .option('--updates <N>', 'updates in each measurement (default: 200)')
-    .option('--seconds <N>', 'with --store: length of each measurement, without --updates', '1')
+    .option('--seconds <N>', 'with --store, --loss: length of each measurement', '1')
     .option('--state-dir <DIR>', 'a directory on the disk to measure', DEFAULT_STATE_DIR)
     .option('--no-memory', `leave out the state on a memory file system, ${MEMORY_DIRECTORY}`)
     .option('--saves', 'measure only what a save costs, as a file and in a journal')
@@ -105,8 +107,9 @@ function readSettings(args: readonly string[]): Settings {
     .option('--leaderless', 'measure only what a leader costs, and what it saves')
     .option('--textbook', 'measure only the textbook log, beside the chain')
     .option('--store', 'stores instead, with up to 256 clients')
+    .option('--loss', 'measure only what lost packets cost, in a network namespace of its own')
     .option('--links <N>', 'length of the log whose cost is measured', '100000')
-    .option('--against <OTHER>', 'with --store: compare with etcd, if it is installed')
+    .option('--against <OTHER>', 'with --store, --loss: compare with etcd, if it is installed')
     .option('--etcd <PROGRAM>', 'with --against: the program, if not in the PATH', 'etcd')
     .option('--fill <N>', 'with --store: updates before a server is restarted', '300000')
     .option('--out <FILE>', 'file for the figures, as JSON', 'bench.json')
@@ -134,6 +137,7 @@ function readSettings(args: readonly string[]): Settings {
 }
 
 function parseOnly(options: Readonly<Record<string, unknown>>): Settings['only'] {
+  if (options['loss'] === true) return 'loss';
   if (options['leaderless'] === true) return 'leaderless';
   if (options['textbook'] === true) return 'textbook';
   if (options['saves'] === true) return 'saves';
@@ -160,9 +164,10 @@ function parseStoreSettings(
   options: Readonly<Record<string, string | boolean | undefined>>,
   { rounds, links }: Pick<StoreSettings, 'rounds' | 'links'>,
 ): StoreSettings | null {
-  const { store, against, etcd, updates, seconds, fill } = options;
+  const { against, etcd, updates, seconds, fill } = options;
+  const store = options['store'] ?? options['loss'];
   if (against !== undefined && (against !== 'etcd' || store !== true)) {
-    throw new UsageError('--against supports only etcd, and requires --store');
+    throw new UsageError('--against supports only etcd, and requires --store or --loss');
   }
   if (store !== true) return null;
   if (against !== undefined && etcdVersion(`${etcd}`) === null) {
@@ -342,7 +347,14 @@ function estimateSeconds(settings: Settings): number {
   const { only, turns, catchUp, delayMs, storeSettings, rounds, hasMemory } = settings;
   const media = hasMemory ? 2 : 1;
   if (only !== null)
-    return { saves: 8 * media, restart: 30, 'long run': 30, leaderless: 140, textbook: 40 }[only];
+    return {
+      saves: 8 * media,
+      restart: 30,
+      'long run': 30,
+      leaderless: 140,
+      textbook: 40,
+      loss: 600,
+    }[only];
   if (turns !== null) return turns.hasJournals ? 20 : 10;
   if (catchUp !== null) return 30 + 3 * (delayMs ?? 0);
   if (delayMs !== null) return 5 + (rounds + 1) * (0.5 + 0.18 * delayMs);
@@ -358,10 +370,13 @@ function formatDuration(seconds: number): string {
 await runProgram(async (args) => {
   const settings = readSettings(args);
   const { turns, catchUp, only, delayMs, rounds, stateDirectory } = settings;
+  if (only === 'loss' && !enterNamespace()) return;
   const duration = formatDuration(estimateSeconds(settings));
   console.log(`With the default sizes, this takes about ${duration} on two idle cores.`);
   if (only === 'leaderless') return showLeaderless(stateDirectory);
   if (only === 'textbook') return printTables(benchTextbook(stateDirectory));
+  if (only === 'loss')
+    return printTables(benchLoss(stateDirectory, settings.storeSettings as StoreSettings));
   if (only !== null) return showOnly(only, settings);
   if (turns !== null) return measureTurns(turns, (line) => console.log(line));
   if (catchUp !== null) return printTables(benchCatchUp({ ...catchUp, delayMs: delayMs ?? 0 }));

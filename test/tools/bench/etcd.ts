@@ -22,9 +22,11 @@ export function etcdVersion(program: string): string | null {
 /** Picks free ports, and returns the arguments and a client for each member of a new cluster. */
 export async function planEtcdCluster(
   directory: string,
+  peerHost: string = LOOPBACK,
 ): Promise<{ args: string[]; client: EtcdClient }[]> {
   const ports = await freePorts(2 * MEMBER_NAMES.length);
-  const urlAt = (index: number) => `http://${LOOPBACK}:${ports[index]}`;
+  const urlAt = (index: number) =>
+    `http://${index < MEMBER_NAMES.length ? LOOPBACK : peerHost}:${ports[index]}`;
   const members = MEMBER_NAMES.map(
     (name, index) => `${name}=${urlAt(MEMBER_NAMES.length + index)}`,
   ).join(',');

@@ -37,7 +37,7 @@ export async function measureLongValues(
     const { eachMs, allMs } = await measureClosedLoop(clients, hasMore, write);
     return (1_000 * eachMs.length) / allMs;
   };
-  const clusters = [processes.membersOf(await processes.startCluster('store', flags))];
+  const clusters: Member[][] = [processes.membersOf(await processes.startCluster('store', flags))];
   if (etcd !== null) clusters.push(await processes.startEtcd(etcd));
   const leaders = await Promise.all(clusters.map(findLeader));
 

@@ -2,7 +2,7 @@
  * One node of the benchmark's `startNode` cluster, with its callers. Its machine counts commands.
  * The parent sends a `NodeLoad` over IPC, and gets a `Measurement` back.
  *
- * Usage: `node-process.ts <uid> <cluster file> <directory>`
+ * Usage: `node-process.ts <uid> <cluster file> <directory> ["as on a network"]`
  */
 import { readFileSync } from 'node:fs';
 import { startNode } from '../../../src/library/node.ts';
@@ -11,10 +11,13 @@ import { measureClosedLoop } from './closed-loop.ts';
 import type { NodeLoad } from './nodes.ts';
 import { nextSetCommand } from './subjects.ts';
 
-const [uid = '', clusterFile = '', stateDirectory = ''] = process.argv.slice(2);
+const [uid = '', clusterFile = '', stateDirectory = '', isOnNetwork] = process.argv.slice(2);
+const cluster = JSON.parse(readFileSync(clusterFile, 'utf8'));
 const node = await startNode({
   uid,
-  cluster: JSON.parse(readFileSync(clusterFile, 'utf8')),
+  cluster,
+  // Without `listen`, a node on loopback assumes that no packet is lost.
+  listen: isOnNetwork && cluster[uid],
   stateDirectory,
   machine: {
     initial: 0,

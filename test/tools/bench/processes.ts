@@ -113,7 +113,8 @@ export class BenchProcesses {
       spawn(args, uid) {
         const { clusterFile, stateDirectory } = cluster.directory;
         const ownScript = OWN_SCRIPTS[kind];
-        if (ownScript !== undefined) return spawnNode(ownScript, uid, clusterFile, stateDirectory);
+        if (ownScript !== undefined)
+          return spawnNode(ownScript, uid, clusterFile, stateDirectory, ...extraFlags);
         if (kind === 'textbook') return spawnNode(LOG_SERVER, ...args, ...extraFlags);
         const http = kind === 'store' ? ['--http', `${httpPorts.get(uid)}`] : [];
         // `--quiet`, because printing an event takes longer than handling it.
@@ -146,7 +147,7 @@ export class BenchProcesses {
   }
 
   /** Returns the members of a cluster that `startCluster` started, with its first leader first. */
-  membersOf(leader: BenchClients): Member[] {
+  membersOf(leader: BenchClients): (Member & { openInstance(): Promise<number> })[] {
     return (this.#clusters.get(leader) ?? []).map(({ process, clients }) => {
       const http = this.httpOf(clients);
       return {
@@ -154,6 +155,8 @@ export class BenchProcesses {
         put: (key, body) => http.ask({ method: 'PUT', path: `/kv/${key}`, body }),
         get: (key) => http.ask({ method: 'GET', path: `/kv/${key}` }),
         isLeader: () => isMaster(clients),
+        openInstance: async () =>
+          JSON.parse(await http.ask({ method: 'GET', path: '/status' })).instanceNumber,
       };
     });
   }
@@ -173,8 +176,8 @@ export class BenchProcesses {
     return { instanceNumber, tookMs };
   }
 
-  async startEtcd(program: string): Promise<Member[]> {
-    const plans = await planEtcdCluster(mkdtempSync(join(this.#directory, 'etcd-')));
+  async startEtcd(program: string, peerHost?: string): Promise<Member[]> {
+    const plans = await planEtcdCluster(mkdtempSync(join(this.#directory, 'etcd-')), peerHost);
     return plans.map(({ args, client }) => {
       this.#cleanups.push(() => client.close());
       // etcd logs its routine work to standard error.
@@ -232,6 +235,19 @@ export class BenchProcesses {
       exitFailure,
     ]);
     return clients;
+  }
+}
+
+/** Calls `use` with a new set of processes, and ends them afterwards. */
+export async function withProcesses<T>(
+  directory: string,
+  use: (processes: BenchProcesses) => Promise<T>,
+): Promise<T> {
+  const processes = new BenchProcesses(directory);
+  try {
+    return await use(processes);
+  } finally {
+    await processes.end();
   }
 }
 

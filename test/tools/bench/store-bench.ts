@@ -9,7 +9,7 @@ import { cpuMicrosOf } from './cpu-time.ts';
 import { measureFailovers } from './failover.ts';
 import { measureLongValues } from './long-values.ts';
 import { measureNodes } from './nodes.ts';
-import { BenchProcesses } from './processes.ts';
+import { type BenchProcesses, withProcesses } from './processes.ts';
 import { progress } from './progress.ts';
 import type { StorageMedium } from './report.ts';
 import {
@@ -98,18 +98,6 @@ export async function benchStores(
   if (etcd === null) return report;
   const kills = Math.min(2 * settings.rounds - 1, MAX_KILLS);
   return { ...report, failovers: await compareFailovers(directory, etcd, kills) };
-}
-
-async function withProcesses<T>(
-  directory: string,
-  use: (processes: BenchProcesses) => Promise<T>,
-): Promise<T> {
-  const processes = new BenchProcesses(directory);
-  try {
-    return await use(processes);
-  } finally {
-    await processes.end();
-  }
 }
 
 /** Warms up each subject, and then measures all of them in each round. */
