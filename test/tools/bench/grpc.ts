@@ -12,6 +12,7 @@ const PREFACE = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
 const FRAME = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, windowUpdate: 8 } as const;
 const FLAG = { none: 0, endStream: 1, ack: 1, endHeaders: 4 } as const;
 const FRAME_HEADER_BYTES = 9;
+const MAX_FRAME_BYTES = 16_384;
 /** Sets the size of the header table to 0, so that the server spells out each header. */
 const NO_HEADER_TABLE = Buffer.from([0, 1, 0, 0, 0, 0]);
 /** The client allows the server this many more bytes at a time. */
@@ -70,7 +71,11 @@ class Connection {
     this.#nextStreamId += 2;
     const request = Buffer.concat([Buffer.of(0), encodeUint32(message.length), message]);
     this.#send(FRAME.headers, FLAG.endHeaders, streamId, encodeHeaders(method));
-    this.#send(FRAME.data, FLAG.endStream, streamId, request);
+    for (let from = 0; from < request.length; from += MAX_FRAME_BYTES) {
+      const to = from + MAX_FRAME_BYTES;
+      const flags = to < request.length ? FLAG.none : FLAG.endStream;
+      this.#send(FRAME.data, flags, streamId, request.subarray(from, to));
+    }
     return new Promise((resolve, reject) => {
       this.#calls.set(streamId, { method, chunks: [], resolve, reject });
     });
