@@ -8,6 +8,7 @@ import {
   type SceneServer,
 } from '../../playground/stage/scene.ts';
 import type { TravellingMessage } from '../../playground/stage/travelling-messages.ts';
+import type { Packet } from '../cluster.ts';
 import { clientValue } from '../log-clients.ts';
 import type { LiveRun } from './live-run.ts';
 import { type Flight, LATENCY_MS, slotOf } from './traffic.ts';
@@ -19,7 +20,7 @@ export interface Bundle extends TravellingMessage {
 
 const CARD_ROLES = { down: 'calm', follower: 'calm', candidate: 'busy', leader: 'master' } as const;
 
-export function buildLiveScene(run: LiveRun): Scene {
+export function buildLiveScene(run: Pick<LiveRun, 'uids' | 'cuts' | 'roleOf'>): Scene {
   const servers = run.uids.map((uid): SceneServer => {
     const role = run.roleOf(uid);
     const condition = role === 'down' ? 'down' : 'running';
@@ -65,7 +66,8 @@ export function bundleFlights(run: LiveRun, isBrief: boolean): Bundle[] {
   });
 }
 
-function labelOf(flights: Bundle['flights'], isBrief: boolean): string {
+/** Returns the label of messages of one type that travel together. */
+export function labelOf(flights: readonly [Packet, ...Packet[]], isBrief: boolean): string {
   const [{ message }] = flights;
   const [first, last] = [slotOf(message), slotOf(flights.at(-1)?.message ?? message)];
   const isRange = last - first + 1 === flights.length;
