@@ -55,10 +55,10 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   'node --import tsx test/examples/last-seat.ts B pear': 'it runs until it is stopped',
   'node --import tsx test/examples/last-seat.ts C fig': 'it runs until it is stopped',
   'node --import tsx test/examples/last-seat.ts C kiwi': 'it runs until it is stopped',
-  // `log-server.long.ts` runs these on free ports.
+  // `log-server.long.ts` and `serve.long.ts` run these on free ports.
   ...Object.fromEntries(
     LISTINGS.flatMap(({ text }) => parseSteps(text))
-      .filter(({ line }) => /log-server| --parallel /.test(line))
+      .filter(({ line }) => /log-server| --parallel | --serve |put seat/.test(line))
       .map(({ line }) => [line, 'the reader waits for the servers, and kills one']),
   ),
   // `containers.long.ts` covers these without a container engine.

@@ -21,7 +21,7 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   'npm run bench': 'it takes minutes; bench.long.ts does less',
   'npm run bench -- --store --rounds 6': 'it takes minutes; bench.long.ts does less',
   'npm run book -- --output site': 'it takes minutes, and site.long.ts builds the site',
-  'npm run conform -- --json --stage 1-6 java MyServer.java': 'it needs a server in Java',
+  'npm run conform -- --json --seed 4711 java MyServer.java': 'it needs a server in Java',
   'npm run explore -- --deviations 2': 'it takes minutes; deviations.long.ts does less',
   'node --import tsx client.ts A': 'it prompts in a terminal, as in client.long.ts',
   'multi-paxos demo': 'it is slow, and package.long.ts runs it',
@@ -62,6 +62,7 @@ const UNTIL_STOPPED: readonly (readonly [example: RegExp, output: RegExp])[] = [
   [/server(?:\.ts)? [A-Z]\d*(?: |$)/, / start /],
   [/client\.ts.* --watch/, /A #\d/],
   [/--on-change/, /blue/],
+  [/conform -- --serve/, /I wait for a leader/],
   [/^npm run (?:book|play|watch)\b(?!.*--output)/, / is at http/],
   [/^npm run invent(?!.*--once)/, /✗ /],
 ];
@@ -122,7 +123,7 @@ const SETUP_STEPS: readonly (readonly [example: RegExp, steps: readonly string[]
   [/conform -- python/, ['npm run conform -- --init my_server.py']],
   [
     /\.\/my-server/,
-    [script('my-server', 'exec node --import tsx src/programs/conform/one-file-server.ts "$@"')],
+    [script('my-server', 'exec node --import tsx src/programs/conform/model-solution.ts')],
   ],
 ];
 

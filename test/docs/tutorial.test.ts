@@ -2,8 +2,6 @@
 import assert from 'node:assert/strict';
 import { posix } from 'node:path';
 import { test } from 'node:test';
-import { STAGES } from '../../src/learn/conformance/stages.ts';
-import { formatNextSteps, PACKAGE_DIRECTORY } from '../../src/programs/conform/report.ts';
 import {
   CHAPTERS,
   CONTENTS,
@@ -115,12 +113,4 @@ test('the commands of the README and the main path can be typed into PowerShell'
       .map((command) => `${path}: ${command}`);
   });
   assert.deepEqual(unportable, []);
-});
-
-test('after the last stage, the tester prints the last commands of "Build it"', () => {
-  const listings = LISTINGS.filter(({ chapter }) => chapter === `${TUTORIAL}/build-it.adoc`);
-  const shown = listings.slice(-2).flatMap(({ text }) => parseListingCommands(text));
-  const server = ['node', '--import', 'tsx', 'src/programs/conform/one-file-server.ts'];
-  const lines = formatNextSteps(server, STAGES.at(-1) ?? assert.fail(), 1, PACKAGE_DIRECTORY);
-  assert.deepEqual(lines.join('\n').match(/(?<=^ {4})node .+/gm), shown);
 });

@@ -4,12 +4,8 @@ import { PassThrough, Readable } from 'node:stream';
 import { text as textOf } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { wrapProse } from '../../src/io/cli/print-prose.ts';
-import { REQUIRED_STAGES } from '../../src/learn/conformance/stages.ts';
-import { formatEntry } from '../../src/learn/conformance/transcript.ts';
 import { wrapAnswer } from '../../src/programs/client/format.ts';
-import { formatNextSteps, formatSuccess, quoteOutput } from '../../src/programs/conform/report.ts';
 import { promptForCommands } from '../../src/programs/story/prompt.ts';
-import { PROJECT } from '../support/project.ts';
 import { assertFitsTerminal, runAsIfInTerminal } from '../support/terminal-width.ts';
 import { id, TraceBuilder, update } from '../support/trace-builder.ts';
 import { splitByServer, writeFiles } from '../support/trace-files.ts';
@@ -46,24 +42,6 @@ test('npm run check wraps its notes and its verdict', async (t) => {
   const { stdout } = await runAsIfInTerminal('src/programs/check/check.ts', ...paths);
   assert.match(stdout, /^invariant 14 is violated/m);
   assertFitsTerminal(stdout, (line) => paths.some((path) => line.includes(path)));
-});
-
-test('after a full pass of npm run conform, the verdict is on the last screen', () => {
-  const server = ['node', '--import', 'tsx', 'my-paxos-server.ts'];
-  const nextSteps = formatNextSteps(server, REQUIRED_STAGES.at(-1) ?? assert.fail(), 1, PROJECT);
-  const text = wrapProse([...formatSuccess(REQUIRED_STAGES), ...nextSteps], 80).join('\n');
-  assertFitsTerminal(text);
-  const rows = text.split('\n').flatMap((line) => line.match(/.{1,80}/g) ?? ['']);
-  assert.match(rows.slice(-21).join('\n'), /^Passed all/); // a prompt may take three rows
-});
-
-test("npm run conform loses nothing of a long entry, or of a server's long line", () => {
-  const text = 'many words '.repeat(9).trim();
-  assert.ok(formatEntry({ kind: 'bytes', text }).endsWith(text));
-  assert.deepEqual(quoteOutput('{"seq":23,"type":"prepare"}', 26), [
-    '    | {"seq":23,',
-    '    |   "type":"prepare"}',
-  ]);
 });
 
 test('npm run explore keeps a suggested command whole, and escapes no newline', async () => {

@@ -114,7 +114,7 @@ export class ShellSession {
     assert.equal(findMissingOutput(command.text, expected), null, transcript);
     const mayFail =
       uid === undefined && (LONG_RUNNING_COMMAND.test(line) || / --break /.test(line));
-    const hasFailed = isRefused || documented.includes('(a failure)');
+    const hasFailed = isRefused || /\(a failure\)|^✗ +\d+\. /m.test(documented);
     if (!mayFail) assert.equal(code !== 0, hasFailed, transcript);
   }
 

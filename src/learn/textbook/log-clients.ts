@@ -14,14 +14,18 @@ export const WINDOW = 16;
 export const MAX_SLOTS = 400;
 export const MAX_VALUE_BYTES = 32;
 
-const ONLY_SHORT_VALUES = `I only take writes, of at most ${MAX_VALUE_BYTES} bytes as JSON text`;
-const LOG_IS_FULL = `all ${MAX_SLOTS} slots are used: start all servers with a new --state-dir`;
+export const ONLY_SHORT_VALUES = `I only take writes, of at most ${MAX_VALUE_BYTES} bytes as JSON text`;
+export const LOG_IS_FULL = `all ${MAX_SLOTS} slots are used: start all servers with a new --state-dir`;
 
 /** A message of a client that waits for an answer. */
 export type Request = Exclude<ClientMessage, { type: 'propose' }>;
 
 /** Returns the client's value in a command. */
 export const clientValue = (command: Command): string => command.slice(command.indexOf(' ') + 1);
+
+export function isShortWrite(request: Request): request is Request & { type: 'request' } {
+  return request.type === 'request' && encodedBytes(request.value) <= MAX_VALUE_BYTES;
+}
 
 export class LogClients {
   /** The state machine: the commands that have taken effect, in order, each with its slot. */
@@ -50,7 +54,7 @@ export class LogClients {
       this.#reply(client, { type: 'refused', requestId, ...refusal } as RefusedReply);
 
     if (request.type === 'reach') return answer(learner.commitIndex + 1, 'reached');
-    if (request.type !== 'request' || encodedBytes(request.value) > MAX_VALUE_BYTES) {
+    if (!isShortWrite(request)) {
       return refuse({ why: ONLY_SHORT_VALUES, master: null, isFinal: true });
     }
     const command = `${requestId} ${request.value}`;

@@ -10,25 +10,31 @@ import {
   validateKnownFields,
 } from '../../validation/shapes.ts';
 import { MAX_SLOTS } from './log-clients.ts';
-import type { Message } from './textbook-log.ts';
+import type { Message, Slot } from './textbook-log.ts';
 
-const isSlot = isIntegerBetween(1, MAX_SLOTS);
 const withId = { proposalId: isProposalId };
-const entry = { ...withId, slot: isSlot, proposalValue: isShortText };
-const entries = isListOf(isObjectOf(entry), MAX_SLOTS);
-
-const SCHEMAS: Readonly<Record<Message['type'], Fields>> = {
-  prepare: { ...withId, firstSlot: isIntegerBetween(1, MAX_SLOTS + 1) },
-  promise: { ...withId, entries },
-  nack: { ...withId, promisedProposalId: isProposalId },
-  accept: entry,
-  accepted: entry,
-  commit: { ...withId, commitIndex: isIntegerBetween(0, MAX_SLOTS) },
-  behind: { ...withId, firstSlot: isSlot },
+const entryFields = (maxSlot: Slot) => {
+  return { slot: isIntegerBetween(1, maxSlot), ...withId, proposalValue: isShortText };
 };
+const isEntries = (maxSlot: Slot) => isListOf(isObjectOf(entryFields(maxSlot)), maxSlot);
+
+/** Returns the fields of each message, apart from its `type`, in a log with this many slots. */
+export function messageSchemas(maxSlot: Slot): Readonly<Record<Message['type'], Fields>> {
+  return {
+    prepare: { ...withId, firstSlot: isIntegerBetween(1, maxSlot + 1) },
+    promise: { ...withId, entries: isEntries(maxSlot) },
+    nack: { ...withId, promisedProposalId: isProposalId },
+    accept: entryFields(maxSlot),
+    accepted: entryFields(maxSlot),
+    commit: { ...withId, commitIndex: isIntegerBetween(0, maxSlot) },
+    behind: { ...withId, firstSlot: isIntegerBetween(1, maxSlot) },
+  };
+}
+
+const SCHEMAS = messageSchemas(MAX_SLOTS);
 
 /** Tests a line of the log's file, which lists the entries of a save. */
-export const isSavedLine = isObjectOf({ promisedId: isProposalId, entries });
+export const isSavedLine = isObjectOf({ promisedId: isProposalId, entries: isEntries(MAX_SLOTS) });
 
 export function isLogMessage(fields: unknown, uids: KnownServers): fields is Message {
   if (!isRecord(fields)) return false;

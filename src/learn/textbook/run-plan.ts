@@ -18,14 +18,15 @@ export interface Episode {
   readonly crash: Uid | null;
 }
 
-export interface RunSize {
+/** The work of a run. */
+export interface Load {
   readonly clientCount: number;
   readonly requestsPerClient: number;
   /** How long the servers have after the faults, to answer every client and to catch up. */
   readonly recoveryMs: number;
 }
 
-export interface RunPlan extends RunSize {
+export interface RunPlan extends Load {
   readonly seed: number;
   readonly conditions: Conditions;
   /** The probability of a crash at each point of a save at which the power may fail. */
@@ -35,8 +36,8 @@ export interface RunPlan extends RunSize {
   readonly isolated: readonly Uid[];
 }
 
-const FAULTS_MS = 60_000;
-const DEFAULT_SIZE: RunSize = {
+const DEFAULT_SIZE: Load & { readonly faultsMs: number } = {
+  faultsMs: 60_000,
   clientCount: 8,
   // All clients together leave room in the log for no-ops and retries.
   requestsPerClient: 20,
@@ -46,6 +47,7 @@ const DEFAULT_SIZE: RunSize = {
 
 /** Draws a plan. Each seed has its own rates. Cuts that keep changing let old leaders live on. */
 export function drawPlan(seed: number, uids: readonly Uid[], size = DEFAULT_SIZE): RunPlan {
+  const { faultsMs, ...load } = size;
   const random = new Random('textbook faults', seed, uids.length);
   const crashInSave = random.pick([0, 0.002, 0.01]);
   const conditions = {
@@ -58,7 +60,7 @@ export function drawPlan(seed: number, uids: readonly Uid[], size = DEFAULT_SIZE
   };
   const crashChance = random.pick([0, 0.2, 0.6]);
   const episodes: Episode[] = [];
-  for (let nowMs = 0; nowMs < FAULTS_MS; ) {
+  for (let nowMs = 0; nowMs < faultsMs; ) {
     const episode = {
       cuts: drawCuts(random, uids),
       calmMs: random.below(3 * ELECTION_MS),
@@ -69,7 +71,7 @@ export function drawPlan(seed: number, uids: readonly Uid[], size = DEFAULT_SIZE
     episodes.push(episode);
     nowMs += episode.calmMs + episode.burstMs;
   }
-  return { ...size, seed, conditions, crashInSave, episodes, isolated: [] };
+  return { ...load, seed, conditions, crashInSave, episodes, isolated: [] };
 }
 
 /** Returns the cuts that leave each of these servers without any connection. */

@@ -1,36 +1,31 @@
-/**
- * `npm run conform`: tests whether a Paxos server, written in any language, follows the wire
- * protocol. The stages run in order until the server fails one.
- */
+/** `npm run conform`: tests a student's server of the textbook log, written in any language. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { constants } from 'node:os';
 import { extname, join, resolve } from 'node:path';
-import { createColourScheme } from '../../io/cli/colours.ts';
 import { describeError, errorCodeOf, Failure, UsageError } from '../../io/cli/failure.ts';
 import { rewriteCommandsForNpx, shellQuote } from '../../io/cli/invocation.ts';
 import { printProse, printProseOnStderr } from '../../io/cli/print-prose.ts';
 import { runProgram } from '../../io/cli/program.ts';
 import { noteIfGitIgnores, USER_DIRECTORY } from '../../io/cli/user-files.ts';
-import { EPISODE_COUNT } from '../../learn/conformance/generated/scenarios.ts';
-import { DEFAULT_SEED, REQUIRED_STAGES, STAGES } from '../../learn/conformance/stages.ts';
-import { formatEntry } from '../../learn/conformance/transcript.ts';
-import { printable } from '../../trace/printable.ts';
-import { proseColumns } from '../../trace/wrap-columns.ts';
+import { record } from '../../learn/conformance/replay/recording.ts';
+import { STAGES, type Stage } from '../../learn/conformance/stages.ts';
+import { Tester, type Verdict } from '../../learn/conformance/tester.ts';
+import { printable, shorten } from '../../trace/printable.ts';
 import { PYTHON_COMMAND } from './launch.ts';
 import { readOptions, type TestOptions } from './options.ts';
+import { buildReplayPage } from './replay-file.ts';
 import {
-  formatNextSteps,
-  formatResult,
+  formatFailure,
   formatStage,
   formatSuccess,
   PACKAGE_DIRECTORY,
-  quoteOutput,
+  type StageResult,
   toJson,
 } from './report.ts';
-import { runStage, type StageOptions, type StageResult } from './run-stage.ts';
+import { serve } from './serve.ts';
+import { ServerProcess } from './server-process.ts';
+import { isWireServer } from './wire-server.ts';
 
-const SIGNAL_EXIT_CODE_BASE = 128;
-
+const REPLAY_FILE = 'conform-replay.html';
 const TYPESCRIPT = { template: 'starter.ts', interpreter: 'node --import tsx' };
 const PYTHON = { template: 'starter.py', interpreter: PYTHON_COMMAND };
 const STARTER_BY_EXTENSION = new Map([
@@ -38,85 +33,104 @@ const STARTER_BY_EXTENSION = new Map([
   ['.mts', TYPESCRIPT],
   ['.py', PYTHON],
 ]);
-/** Unless stderr is a terminal, progress is printed once for this many episodes. */
-const EPISODES_PER_PROGRESS_LINE = 30;
 
 await runProgram(async (args) => {
   const options = readOptions(args);
   if (options.action === 'init') return writeStarter(options.file);
-  if (options.action === 'list') return listStages();
-  // The server has its own process group, so Ctrl-C does not reach it. Exiting on each signal runs
-  // the exit handler that kills the server.
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const) {
-    process.on(signal, () => process.exit(SIGNAL_EXIT_CODE_BASE + constants.signals[signal]));
+  if (options.action === 'list') return console.log(STAGES.map(formatStage).join('\n'));
+  ServerProcess.killAllAtExit();
+  if (options.action === 'serve') {
+    return serve(options.server, {
+      ...options,
+      ...(options.isVerbose && traceOf(options.server.uid)),
+    });
   }
-  process.exitCode = (await testServer(options)) ? 0 : 1;
+  const tester = createTester(options);
+  try {
+    const hasPassed = await (options.isJson ? markServer : testServer)(tester, options);
+    process.exitCode = hasPassed ? 0 : 1;
+  } finally {
+    await tester.stop();
+  }
 });
 
+function createTester(options: TestOptions): Tester {
+  const { seed, isVerbose } = options;
+  return new Tester({
+    seed,
+    launch: () => new ServerProcess(options),
+    launchShown: (uid) => new ServerProcess({ ...options, ...(isVerbose && traceOf(uid)) }),
+    onSituation: (title) => (isVerbose ? console.error : showProgress)(`Situation: ${title}`),
+  });
+}
+
 /** Runs the stages until one fails, and prints their results. Returns true if all pass. */
-async function testServer(options: TestOptions): Promise<boolean> {
-  const { stages, serverArgv, seed = DEFAULT_SEED, isJson } = options;
-  const results: StageResult[] = [];
-  for (const stage of stages) {
-    const result = await runStage(stage, stageOptionsFor(options));
-    clearProgress();
-    results.push(result);
-    const colours = createColourScheme(stage.uids);
-    const lines = formatResult(result, colours, USER_DIRECTORY, proseColumns(process.stdout));
-    if (!isJson) console.log(lines.join('\n'));
-    if (result.mistake !== null) break;
+async function testServer(tester: Tester, options: TestOptions): Promise<boolean> {
+  const invocation = { serverArgv: options.argv, directory: USER_DIRECTORY };
+  for (const stage of options.stages) {
+    const verdict = await runStage(tester, stage, options);
+    if (verdict !== null) {
+      const replayFile = await writeReplay(stage, verdict);
+      console.log(formatFailure(stage, verdict, invocation, replayFile).join('\n'));
+      return false;
+    }
+    console.log(`✓ ${formatStage(stage)}`);
   }
-  const hasPassed = results.every(({ mistake }) => mistake === null);
-  if (isJson) console.log(JSON.stringify(toJson(stages, results), null, 2));
-  if (isJson || !hasPassed) return hasPassed;
-  printProse(...formatSuccess(stages, results));
-  const lastStage = REQUIRED_STAGES.at(-1);
-  if (lastStage !== undefined && stages.includes(lastStage)) {
-    printProse(...formatNextSteps(serverArgv, lastStage, seed, USER_DIRECTORY));
-  }
+  printProse(...formatSuccess(options.stages, options.seed, invocation));
   return true;
 }
 
-function stageOptionsFor(options: TestOptions): StageOptions {
-  const { serverArgv, timeoutMs, failsFast = false, seed = DEFAULT_SEED, isVerbose } = options;
-  const columns = proseColumns(process.stderr);
-  const printOutput = (text: string) => {
-    for (const line of text.trimEnd().split(/\r?\n/))
-      console.error(quoteOutput(line, columns).join('\n'));
+/** Runs every stage, and prints the results as JSON. Returns true if all pass. */
+async function markServer(tester: Tester, options: TestOptions): Promise<boolean> {
+  const results: StageResult[] = [];
+  for (const stage of options.stages) {
+    results.push({ stage, verdict: await runStage(tester, stage, options) });
+  }
+  console.log(JSON.stringify(toJson(results, options.seed), null, 2));
+  return results.every(({ verdict }) => verdict === null);
+}
+
+/** Returns null if the stage passes. */
+async function runStage(
+  tester: Tester,
+  stage: Stage,
+  options: TestOptions,
+): Promise<Verdict | null> {
+  const verdict = await tester.run(stage.situations(options.seed)).finally(() => showProgress(''));
+  const endsAtOnce =
+    verdict?.steps.length === 0 && ['crash', 'stray-output'].includes(verdict.name);
+  if (!endsAtOnce || !(await isWireServer(options))) return verdict;
+  const fact = `${verdict.uid} reads no lines, but with the arguments of server.ts it answers over UDP.`;
+  return { ...verdict, name: 'wire-protocol', fact, clues: [] };
+}
+
+/** Returns the callbacks that print a program's lines and its stderr. */
+function traceOf(uid: string) {
+  const print = (label: string, line: string) =>
+    console.error(printable(`${uid} ${label.padEnd(3)} ${line}`));
+  const onStderr = (text: string) => {
+    for (const line of text.trimEnd().split(/\r?\n/)) print('|', line);
   };
-  return {
-    command: {
-      argv: serverArgv,
-      directory: USER_DIRECTORY,
-      onOutput: isVerbose ? printOutput : undefined,
-    },
-    timeoutMs,
-    failsFast,
-    seed,
-    onEpisode: (episodes) => showProgress(episodes, isVerbose),
-    onEntry: (entry) => {
-      if (isVerbose) console.error(`    ${formatEntry(entry)}`);
-    },
-    onSlowWait: (description, limitMs, diagnosis) => {
-      clearProgress();
-      printProseOnStderr(`still waiting, up to ${limitMs / 1_000} s, for ${description}`);
-      if (diagnosis !== '') printProseOnStderr(`  ${diagnosis}`);
-    },
-  };
+  return { onLine: print, onStderr };
 }
 
-function showProgress(episodes: number, isVerbose: boolean): void {
-  const line = `      generated schedules: episode ${episodes} of ${EPISODE_COUNT}`;
-  if (process.stderr.isTTY && !isVerbose) process.stderr.write(`\r${line}`);
-  else if (episodes % EPISODES_PER_PROGRESS_LINE === 1) console.error(line);
+/** Shows a line that the next one replaces, if stderr is a terminal. */
+function showProgress(text: string): void {
+  const { isTTY, columns } = process.stderr;
+  if (isTTY) process.stderr.write(`\r\x1b[K${shorten(text, (columns || 80) - 1)}`);
 }
 
-function clearProgress(): void {
-  if (process.stderr.isTTY) process.stderr.write('\r\x1b[K');
-}
-
-function listStages(): void {
-  for (const stage of STAGES) console.log(`${stage.topic.padEnd(11)}${formatStage(stage)}`);
+/** Writes the page that replays a failure, and returns its name. Returns null if there is none. */
+async function writeReplay(stage: Stage, verdict: Verdict): Promise<string | null> {
+  if (verdict.steps.length === 0) return null;
+  const page = await buildReplayPage(record(formatStage(stage).trim(), verdict));
+  try {
+    writeFileSync(join(USER_DIRECTORY, REPLAY_FILE), page);
+    return REPLAY_FILE;
+  } catch (error) {
+    printProseOnStderr(`note: cannot write ${REPLAY_FILE}: ${describeError(error)}`);
+    return null;
+  }
 }
 
 /** Copies the starter for the file's language to it. Throws a `Failure` if the file exists. */
@@ -140,7 +154,7 @@ function writeStarter(file: string): void {
   }
   const conformCommand = rewriteCommandsForNpx('npm run conform --');
   const test = `${conformCommand} ${starter.interpreter} ${shellQuote(file)}`;
-  printProse(`Wrote ${file}. Implement its receive() function, and test it with:`);
+  printProse(`Wrote ${file}. Its comments say where to begin. Test it with:`);
   console.log(printable(`  ${test}`));
   noteIfGitIgnores(resolve(USER_DIRECTORY, file));
   if (starter !== PYTHON) console.log(`For Python instead: ${conformCommand} --init my_server.py`);

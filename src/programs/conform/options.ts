@@ -1,29 +1,22 @@
 /** The command line of `npm run conform`. */
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { UsageError } from '../../io/cli/failure.ts';
 import { commandLine } from '../../io/cli/invocation.ts';
 import { parseArguments, parseWholeNumber } from '../../io/cli/program.ts';
 import { looksLikeFlags } from '../../io/cli/typos.ts';
-import {
-  DEFAULT_SEED,
-  REQUIRED_STAGES,
-  STAGES,
-  type Stage,
-} from '../../learn/conformance/stages.ts';
+import { DEFAULT_SEED, STAGES, type Stage } from '../../learn/conformance/stages.ts';
+import { type LogOptions, readLogOptions } from '../log-server/options.ts';
 import { PYTHON_COMMAND } from './launch.ts';
-import { START_TIMEOUT_FACTOR } from './udp-testbed.ts';
 
 const DEFAULT_STARTER_FILE = 'my-paxos-server.ts';
 const DEFAULT_TIMEOUT_SECONDS = 15;
 const MAX_TIMEOUT_SECONDS = 3_600;
+const MAX_SEED = 2 ** 48;
 
 const HELP = `
-For each stage (test case), your command is started with the extra arguments
-  C --cluster FILE --state-dir DIR
-where C is your server's name. This program simulates the other servers over UDP on 127.0.0.1, and \
-stops at the first failed check. The exit code is 0 if all stages pass, 1 after a failed check, \
-and 2 if the command line is wrong or your command cannot be started. The tutorial is \
-src/docs/tutorial/build-it.adoc.
+Your program gets one line of JSON on stdin, and answers with one line on stdout. The tester is its \
+clock, network and disk. The exit code is 0 if all stages pass, 1 if one fails, and 2 if the command \
+line is wrong or your command cannot be started. The tutorial is src/docs/tutorial/build-it.adoc.
 
 Examples:
   npm run conform -- --init
@@ -31,49 +24,53 @@ Examples:
   npm run conform -- --init my_server.py
   npm run conform -- ${PYTHON_COMMAND} my_server.py
   npm run conform -- --stage 5 --verbose ./my-server
-  npm run conform -- --json --stage 1-6 java MyServer.java`;
+  npm run conform -- --json --seed 4711 java MyServer.java
+  npm run conform -- --serve C ./my-server`;
 
-export interface TestOptions {
-  readonly action: 'test';
-  /** The command that starts the server under test. */
-  readonly serverArgv: readonly string[];
-  readonly stages: readonly Stage[];
+interface ProgramOptions {
+  /** The command that starts the student's program. */
+  readonly argv: readonly string[];
   readonly timeoutMs: number;
-  /** Whether an idle server fails before the timeout. An explicit `--timeout` turns that off. */
-  readonly failsFast?: boolean;
-  readonly seed?: number;
-  readonly isJson: boolean;
   readonly isVerbose: boolean;
+}
+
+export interface TestOptions extends ProgramOptions {
+  readonly action: 'test';
+  readonly stages: readonly Stage[];
+  readonly seed: number;
+  readonly isJson: boolean;
 }
 
 export type Options =
   | TestOptions
+  | (ProgramOptions & { readonly action: 'serve'; readonly server: LogOptions })
   | { readonly action: 'init'; readonly file: string }
   | { readonly action: 'list' };
 
 /** Parses the command line. Throws a `UsageError`. */
 export function readOptions(args: readonly string[]): Options {
+  const serve = new Option('--serve <NAME>', 'run your server over UDP, beside real log servers');
   const command = new Command('conform')
     .usage('[options] COMMAND...')
-    .description('Test a Paxos server of your own, written in any language.')
+    .description('Test a Multi-Paxos log server of your own, written in any language.')
     .option('--stage <N>', 'run only stage N, or a range such as 1-6')
-    .option('--seed <N>', 'generate other schedules for the last stage', String(DEFAULT_SEED))
-    .option('--json', 'print the result as one JSON object')
-    .option('--verbose', "print every message, and your server's output, on stderr")
-    .option(
-      '--timeout <SECONDS>',
-      `how long to wait for a message; start-up may take ${START_TIMEOUT_FACTOR} times as long`,
-      String(DEFAULT_TIMEOUT_SECONDS),
-    )
+    .option('--seed <N>', 'choose other random numbers and faults', String(DEFAULT_SEED))
+    .option('--json', 'go on after a failure, and print all results as one JSON object')
+    .option('--verbose', "print every line, and your server's stderr, on stderr")
+    .option('--timeout <SECONDS>', 'how long to wait for a line', String(DEFAULT_TIMEOUT_SECONDS))
     .option('--list', 'list the stages')
     .option(
       '--init [FILE]',
       `write a starter: FILE.ts or FILE.py (default: ${DEFAULT_STARTER_FILE})`,
     )
+    .addOption(serve.conflicts(['stage', 'seed', 'json']))
+    .option('--cluster <FILE>', 'with --serve: the addresses, as for a log server')
+    .option('--state-dir <DIR>', 'with --serve: where its disk is kept, as for a log server')
     .addHelpText('after', HELP);
   const { ownArgs, serverArgv } = splitArguments(command, args);
   parseArguments(command, ownArgs);
-  const { init, list, stage, seed, timeout, json = false, verbose = false } = command.opts();
+  const flags = command.opts();
+  const { init, list, stage, seed, timeout, json = false, verbose = false } = flags;
 
   if (init !== undefined || list !== undefined) {
     const flag = init === undefined ? '--list' : '--init';
@@ -89,15 +86,29 @@ export function readOptions(args: readonly string[]): Options {
       command: example,
     });
   }
-  return {
-    action: 'test',
-    serverArgv,
-    stages: stage === undefined ? REQUIRED_STAGES : selectStages(stage),
+  const program = {
+    argv: serverArgv,
     timeoutMs: 1_000 * parseWholeNumber('--timeout', timeout, 1, MAX_TIMEOUT_SECONDS, 'seconds'),
-    failsFast: command.getOptionValueSource('timeout') === 'default',
-    seed: parseWholeNumber('--seed', seed, 0, Number.MAX_SAFE_INTEGER),
-    isJson: json,
     isVerbose: verbose,
+  };
+  const serverFlags = [
+    ...(flags['cluster'] === undefined ? [] : ['--cluster', flags['cluster']]),
+    ...(flags['stateDir'] === undefined ? [] : ['--state-dir', flags['stateDir']]),
+  ];
+  if (flags['serve'] !== undefined) {
+    return {
+      ...program,
+      action: 'serve',
+      server: readLogOptions([flags['serve'], ...serverFlags]),
+    };
+  }
+  if (serverFlags.length > 0) throw new UsageError(`${serverFlags[0]} needs --serve`);
+  return {
+    ...program,
+    action: 'test',
+    stages: stage === undefined ? STAGES : selectStages(stage),
+    seed: parseWholeNumber('--seed', seed, 0, MAX_SEED),
+    isJson: json,
   };
 }
 

@@ -1,167 +1,172 @@
-/** Formats the results of `npm run conform`, as text for people and as JSON for grading scripts. */
+/** Formats the results of `npm run conform`, as text for people and as JSON for marking. */
 import { join, relative, sep } from 'node:path';
+import chalk from 'chalk';
 import { commandLine, rewriteCommandsForNpx, shellQuote } from '../../io/cli/invocation.ts';
-import { wrapProse } from '../../io/cli/print-prose.ts';
-import { EPISODE_COUNT } from '../../learn/conformance/generated/scenarios.ts';
-import { RULE_DOC_PATHS, type Rule } from '../../learn/conformance/mistake.ts';
-import {
-  BLIND_SPOTS,
-  REQUIRED_STAGES,
-  STAGES,
-  type Stage,
-} from '../../learn/conformance/stages.ts';
-import { formatEntry } from '../../learn/conformance/transcript.ts';
-import type { ColourScheme } from '../../trace/line.ts';
+import { type Clue, MISTAKES } from '../../learn/conformance/mistakes.ts';
+import { RANDOM_RUN_COUNT } from '../../learn/conformance/stages/cluster.ts';
+import { BLIND_SPOTS, DEFAULT_SEED, STAGES, type Stage } from '../../learn/conformance/stages.ts';
+import type { Verdict } from '../../learn/conformance/tester.ts';
 import { printable, shorten } from '../../trace/printable.ts';
-import { wrap } from '../../trace/wrap-columns.ts';
-import type { StageResult } from './run-stage.ts';
+import { DEFAULT_COLUMNS, wrap } from '../../trace/wrap-columns.ts';
 
 export const PACKAGE_DIRECTORY = join(import.meta.dirname, '..', '..', '..');
-/** Enough for the error and the stack trace of Node or Python. */
-const MAX_OUTPUT_LINES = 20;
-/** Unless the server has ended or never started, its stdout is only a log, and needs less room. */
-const MAX_LOG_LINES = 6;
-const MAX_OUTPUT_COLUMNS = 200;
+const TUTORIAL = 'src/docs/tutorial';
+const LOG_SERVER = 'src/programs/log-server/server.ts';
+
+/** A screen of 24 rows also has the next prompt. */
+const MAX_ROWS = 23;
+const MAX_CLUE_ROWS = 8;
+/** Unless the program has ended, its stderr is only a log, and needs less room. */
+const MAX_LOG_ROWS = 5;
+const INDENT = '    ';
 /** Matches a word, or a part of it up to a comma, because JSON may have no spaces. */
 const JSON_PART = /\s*(?:[^\s,]+,?|,)/g;
-/** The cluster in which a finished server joins A and B. */
-const CLUSTER_FILE = join(PACKAGE_DIRECTORY, 'src/docs/cluster.json');
+/** Matches the lines that Node adds to every stack. */
+const NODE_INTERNALS = /^\s+at (?:.* \()?node:|^Node\.js v/;
 
-/** Formats the number and title of a stage, as in " 5. Survive kill -9". */
+export interface StageResult {
+  readonly stage: Stage;
+  readonly verdict: Verdict | null;
+}
+
+/** How the tester was called. Paths are printed relative to `directory`. */
+export interface Invocation {
+  readonly serverArgv: readonly string[];
+  readonly directory: string;
+}
+
+/** Formats the number and title of a stage, as in " 9. Step down". */
 export function formatStage({ number, title }: Stage): string {
   return `${String(number).padStart(2)}. ${title}`;
 }
 
-/** Formats the result of a stage. Paths of the documentation are relative to `directory`. */
-export function formatResult(
-  result: StageResult,
-  colours: ColourScheme,
-  directory: string,
-  columns = Number.POSITIVE_INFINITY,
+/** Formats a failure for one screen. The server's own output gets the rows that are left. */
+export function formatFailure(
+  stage: Stage,
+  verdict: Verdict,
+  invocation: Invocation,
+  replayFile: string | null,
 ): string[] {
-  const { stage, uids, mistake, excerpt, generated } = result;
-  if (mistake === null) {
-    return wrapProse([`✓ ${formatStage(stage)}`, ...formatShortfall(result)], columns);
-  }
-  const output = (['stdout', 'stderr'] as const).flatMap((stream) => {
-    const lines = lastLines(result[stream])
-      .slice(stream === 'stdout' && mistake.rule !== 'program' ? -MAX_LOG_LINES : 0)
-      .flatMap((line) => quoteOutput(line, columns));
-    return lines.length === 0 ? [] : [`  The end of the server's ${stream}:`, ...lines];
+  const { name, uid, fact, clues, situation, stderr } = verdict;
+  const { title, advice, section } = MISTAKES[name];
+  const prose = (text: string) => wrap(`  ${printable(text)}`, DEFAULT_COLUMNS);
+  const rows = [
+    chalk.red(`✗ ${formatStage(stage)}`),
+    ...prose(`Situation: ${situation}.`),
+    ...formatClues(clues),
+    ...prose(fact),
+    ...prose(`Mistake: ${title}.`).map((row) => chalk.bold(row)),
+    ...prose(advice),
+    `  Read:   ${relative(invocation.directory, join(PACKAGE_DIRECTORY, TUTORIAL, section))}`,
+    ...(replayFile === null ? [] : [`  Watch:  ${replayFile}`]),
+    `  Repeat: ${printable(repeatCommand(stage, verdict.seed, invocation.serverArgv))}`,
+  ];
+  const output = formatStderr(stderr, MAX_ROWS - rows.length - 1, name === 'crash');
+  return output.length === 0 ? rows : [`The end of ${uid}'s stderr:`, ...output, ...rows];
+}
+
+/** Returns at most `room` rows. A stack gets one for each line, and keeps its line numbers. */
+function formatStderr(stderr: string, room: number, isStack: boolean): string[] {
+  const columns = DEFAULT_COLUMNS - INDENT.length;
+  const rows = tellingLines(stderr)
+    .map(printable)
+    .flatMap((line) => {
+      if (isStack) return shortenInMiddle(line, columns);
+      return wrap(line, columns, { indent: '  ', part: JSON_PART }).map((row) =>
+        shorten(row, columns),
+      );
+    });
+  const count = isStack ? room : Math.min(room, MAX_LOG_ROWS);
+  return rows.slice(Math.max(0, rows.length - count)).map((row) => `  | ${row}`);
+}
+
+/** Gives each clue as many rows as the others leave room for, up to three. */
+function formatClues(clues: readonly Clue[]): string[] {
+  const columns = DEFAULT_COLUMNS - INDENT.length;
+  const rowsWithAtMost = (count: number) =>
+    clues.flatMap(({ text }) => {
+      const rows = wrap(printable(text), columns, { indent: INDENT, part: JSON_PART });
+      const last = rows
+        .slice(count - 1)
+        .map((row, index) => (index === 0 ? row : row.trimStart()))
+        .join(' ');
+      return [...rows.slice(0, count - 1), ...(last === '' ? [] : [last])].map((row) =>
+        shorten(row, columns),
+      );
+    });
+  const rows = [3, 2].map(rowsWithAtMost).find(({ length }) => length <= MAX_CLUE_ROWS);
+  return (rows ?? rowsWithAtMost(1).slice(-MAX_CLUE_ROWS)).map((row) => INDENT + row);
+}
+
+function shortenInMiddle(text: string, columns: number): string {
+  if (text.length <= columns) return text;
+  const half = Math.floor(columns / 2);
+  return shorten(text, half) + text.slice(half - columns);
+}
+
+/** Returns the lines of a program's output, without empty lines and direct repeats. */
+function tellingLines(text: string): string[] {
+  const lines = text.replaceAll('\t', '  ').split(/\r*\n/);
+  return lines.filter((line, index) => {
+    return line.trim() !== '' && line !== lines[index - 1] && !NODE_INTERNALS.test(line);
   });
-  return [
-    colours.trouble(`✗ ${formatStage(stage)}`),
-    ...(generated === undefined
-      ? []
-      : [`  With --seed ${generated.seed}, in a cluster of ${uids.length} servers:`]),
-    ...excerpt.map((entry) => `    ${formatEntry(entry, colours)}`),
-    ...wrapProse(
-      mistake.message.split('\n').map((line) => `  ${line}`),
-      columns,
-    ),
-    ...output,
-    `  See ${docPathOf(mistake.rule, directory)}`,
-  ];
 }
 
-/** Returns the rows that quote a line of the server's output. */
-export function quoteOutput(line: string, columns: number): string[] {
-  return wrap(`    | ${printable(line)}`, columns, { indent: '    |   ', part: JSON_PART });
+export function repeatCommand(stage: Stage, seed: number, serverArgv: readonly string[]): string {
+  const seedArgs = seed === DEFAULT_SEED ? [] : ['--seed', String(seed)];
+  return conformCommand(['--stage', String(stage.number), ...seedArgs], serverArgv);
 }
 
-/** Returns a line that says so if a server has passed only a part of the generated stage. */
-function formatShortfall({ mistake, generated }: StageResult): string[] {
-  if (mistake !== null || generated === undefined || generated.episodes === EPISODE_COUNT)
-    return [];
-  return [
-    `  The server was slow, so it was tested less: ${generated.episodes} of ${EPISODE_COUNT} ` +
-      'episodes. A longer --timeout runs more.',
-  ];
+/** A server's own options need a `--` before them, in case the tester has the same. */
+function conformCommand(args: readonly string[], serverArgv: readonly string[]): string {
+  const hasOwnOption = serverArgv.some((word) => /^--(?!import$)/.test(word));
+  return commandLine('conform', [...args, ...(hasOwnOption ? ['--'] : []), ...serverArgv]);
 }
 
 /** Formats the closing lines of a run in which all selected stages have passed. */
 export function formatSuccess(
   stages: readonly Stage[],
-  results: readonly StageResult[] = [],
+  seed: number,
+  invocation: Invocation,
 ): string[] {
-  const count = stages.length;
-  const caveat = results.flatMap(formatShortfall).length > 0 ? ', the last one only in part' : '';
-  const isComplete = REQUIRED_STAGES.every((stage) => stages.includes(stage));
-  if (!isComplete) return [`Passed ${count} of ${count} selected stages${caveat}.`];
-  const optional = STAGES.filter((stage) => !stages.includes(stage));
+  const { serverArgv, directory } = invocation;
+  const last = stages.at(-1);
+  if (last === undefined || stages.length < STAGES.length) {
+    return [`Passed ${stages.length} of ${stages.length} selected stages.`];
+  }
+  // Backslashes would need quotes.
+  const logServer = relative(directory, join(PACKAGE_DIRECTORY, LOG_SERVER)).replaceAll(sep, '/');
   return [
-    `Passed all ${count} stages${caveat}. That is not a proof. This test cannot see:`,
+    `Passed all ${stages.length} stages. That is not a proof. The tester cannot see:`,
     ...BLIND_SPOTS.map((text) => `  - ${text}`),
-    ...optional.map(({ number, title }) => `Optional: --stage ${number} (${title})`),
+    'To try other faults:',
+    INDENT + repeatCommand(last, seed + RANDOM_RUN_COUNT, serverArgv),
+    'Now let your server lead two real ones. Give each command a terminal of its own:',
+    INDENT + conformCommand(['--serve', 'C'], serverArgv),
+    ...[...'AB'].map((uid) => `${INDENT}node --import tsx ${shellQuote(logServer)} ${uid}`),
+    INDENT + rewriteCommandsForNpx('node --import tsx client.ts C "put seat plum"'),
   ];
 }
 
-/** Formats the commands, to be typed in `directory`, that run a server beside the real A and B. */
-export function formatNextSteps(
-  serverArgv: readonly string[],
-  stage: Stage,
-  seed: number,
-  directory = process.cwd(),
-): string[] {
-  // Backslashes would need quotes, and PowerShell does not run a program whose name is quoted.
-  const formatPath = (path: string) => shellQuote(path.replaceAll(sep, '/'));
-  const [program = '', ...args] = serverArgv;
-  const cluster = `--cluster ${formatPath(relative(directory, CLUSTER_FILE))}`;
-  const state = '--state-dir state/build-it';
-  const otherSeed = ['--stage', String(stage.number), '--seed', String(seed + 1), ...serverArgv];
-  const ownCommand = (line: string) => `    ${rewriteCommandsForNpx(`node --import tsx ${line}`)}`;
-  return [
-    'To try other schedules:',
-    `    ${commandLine('conform', otherSeed)}`,
-    '',
-    'Now let your server vote beside the real A and B. Stop any servers that are running, ' +
-      'and run each of these commands in a terminal of its own:',
-    ownCommand(`server.ts A ${cluster} ${state}`),
-    ownCommand(`server.ts B ${cluster} ${state}`),
-    `    ${[formatPath(program), ...args.map(shellQuote)].join(' ')} C ${cluster} ${state}`,
-    ownCommand(`client.ts C hello --no-wait ${cluster}`),
-  ].map((line) => printable(line));
-}
-
-/** Builds the output of `--json`. The selected stages after a failure have the status "not run". */
-export function toJson(selected: readonly Stage[], results: readonly StageResult[]): object {
-  const stages = selected.map(({ number, topic, title }, index) => {
-    const result = results[index];
-    if (result === undefined) return { number, topic, title, status: 'not run' };
-    return {
-      number,
-      topic,
-      title,
-      status: result.mistake === null ? 'passed' : 'failed',
-      ...result.generated,
-    };
+/** Builds the output of `--json`. */
+export function toJson(results: readonly StageResult[], seed: number): object {
+  const stages = results.map(({ stage: { number, title }, verdict }) => {
+    const status = verdict === null ? 'passed' : 'failed';
+    return { number, title, status, failure: verdict && failureToJson(verdict) };
   });
-  const failed = results.find(({ mistake }) => mistake !== null);
-  const failure = failed?.mistake && {
-    stage: failed.stage.number,
-    rule: failed.mistake.rule,
-    link: RULE_DOC_PATHS[failed.mistake.rule],
-    explanation: failed.mistake.message,
-    messages: failed.excerpt.map((entry) => formatEntry(entry)),
-    stdout: lastLines(failed.stdout),
-    stderr: lastLines(failed.stderr),
-  };
+  const passed = results.every(({ verdict }) => verdict === null);
+  return { passed, seed, stages, notChecked: BLIND_SPOTS };
+}
+
+function failureToJson({ name, fact, clues, situation, seed, stderr }: Verdict): object {
+  const { title, advice, section } = MISTAKES[name];
   return {
-    passed: failed === undefined,
-    stages,
-    failure: failure ?? null,
-    notChecked: [...BLIND_SPOTS, ...results.flatMap(formatShortfall).map((line) => line.trim())],
+    mistake: name,
+    situation,
+    seed,
+    explanation: `${fact} ${title}. ${advice}`,
+    messages: clues.map(({ text }) => text),
+    link: `${TUTORIAL}/${section}`,
+    stderr: tellingLines(stderr).slice(-MAX_ROWS),
   };
-}
-
-function docPathOf(rule: Rule, directory: string): string {
-  return relative(directory, join(PACKAGE_DIRECTORY, RULE_DOC_PATHS[rule]));
-}
-
-/** Returns the last lines of a program's output, without empty lines and direct repeats. */
-function lastLines(text: string): string[] {
-  const lines = text
-    .split(/\r*\n/)
-    .filter((line, index, all) => line.trim() !== '' && line !== all[index - 1]);
-  return lines.slice(-MAX_OUTPUT_LINES).map((line) => shorten(line, MAX_OUTPUT_COLUMNS));
 }

@@ -1,78 +1,93 @@
 /**
- * A Paxos server of your own. Argument parsing and the socket are provided. Start by filling in
- * `receive`.
+ * A log server of your own. The loop and the parsing are done. Start by filling in `onMessage`.
  *
- * Arguments: NAME --cluster FILE --state-dir DIR
- * The stages that it must pass are in src/docs/tutorial/build-it.adoc.
- * The messages are in src/docs/wire-protocol.adoc.
+ * src/docs/tutorial/build-it.adoc has the lines, the messages and the stages.
  */
-import { createSocket } from 'node:dgram';
-import { mkdirSync, readFileSync } from 'node:fs';
-import { parseArgs } from 'node:util';
+import { createInterface } from 'node:readline';
 
-/** A message as it arrives. Its `type` says which other fields it has. */
-// biome-ignore lint/suspicious/noExplicitAny: replace this with precise types as your server grows
-type Message = { type: string; [field: string]: any };
+type Id = { number: number; uid: string };
+type Entry = { slot: number; proposalId: Id; proposalValue: string };
+type Message =
+  | { type: 'prepare'; proposalId: Id; firstSlot: number }
+  | { type: 'promise'; proposalId: Id; entries: Entry[] }
+  | { type: 'nack'; proposalId: Id; promisedProposalId: Id }
+  | ({ type: 'accept' } & Entry)
+  | ({ type: 'accepted' } & Entry)
+  | { type: 'commit'; proposalId: Id; commitIndex: number }
+  | { type: 'behind'; proposalId: Id; firstSlot: number };
+type Disk = Record<string, unknown>;
 
-const EMPTY_CHAIN_DIGEST = '5645545f';
+/** One server, from a start to a crash. Keep all state in here, and none in globals. */
+class Server {
+  readonly uid: string;
+  /** All names, including this server's. */
+  readonly servers: string[];
+  /** From 0 to 1, and new with each input. */
+  random = 0;
+  output = emptyOutput();
 
-const { positionals, values } = parseArgs({
-  allowPositionals: true,
-  options: { cluster: { type: 'string' }, 'state-dir': { type: 'string', default: 'state' } },
-});
-const [me = ''] = positionals;
-const addresses: Record<string, string> =
-  values.cluster === undefined ? {} : JSON.parse(readFileSync(values.cluster, 'utf8'));
-const servers = Object.keys(addresses).sort();
-if (!servers.includes(me)) {
-  console.error('expected the arguments NAME --cluster FILE [--state-dir DIR], with NAME in FILE');
-  process.exit(2);
-}
-const peers = servers.filter((uid) => uid !== me);
-/** Keep your state file in this directory. */
-const stateDirectory = values['state-dir'];
-mkdirSync(stateDirectory, { recursive: true });
+  constructor(uid: string, servers: string[], _disk: Disk) {
+    this.uid = uid;
+    this.servers = servers;
+    // Stage 3: restore your state from the disk, which has every key that you have saved.
+  }
 
-/** Handles a message from a server, which may be this one. */
-function receive(from: string, message: Message): void {
-  console.log(`from ${from}: ${JSON.stringify(message)}`);
-  // Stage 1: answer a prepare with a promise, and an accept with an accepted.
-}
+  onStart(): void {}
 
-/** Handles a client's request to set the value. You need it from stage 9 on. */
-function propose(value: string): void {
-  console.log(`from a client: ${JSON.stringify(value)}`);
-}
+  onMessage(from: string, message: Message): void {
+    console.error('from', from, JSON.stringify(message)); // stdout is only for the tester
+    // Stage 1: answer a prepare with a promise, and an accept with an accepted.
+  }
 
-/** Sends a message to these servers. A message to this server itself is handled at once. */
-function send(recipients: readonly string[], message: Message): void {
-  const datagram = JSON.stringify({ ...message, cluster: servers.join(' ') });
-  for (const uid of recipients) {
-    if (uid === me) receive(me, message);
-    else socket.send(datagram, ...endpointOf(uid));
+  /** You need this from stage 4 on. */
+  onTick(): void {}
+
+  /** You need this from stage 5 on. */
+  onRequest(_command: string): void {}
+
+  /** Sends a message. One to this server itself comes back as an input. */
+  send(to: string, message: Message): void {
+    this.output.send.push({ to, message });
+  }
+
+  /** Writes any JSON value to the disk. That happens before this input's messages leave. */
+  save(key: string, value: unknown): void {
+    this.output.save[key] = value;
+  }
+
+  reportApplied(slot: number, command: string): void {
+    this.output.applied.push({ slot, command });
+  }
+
+  reply(id: string, result: string): void {
+    this.output.replies.push({ id, result });
   }
 }
 
-function endpointOf(uid: string): [port: number, host: string] {
-  const [host = '', port] = (addresses[uid] ?? '').split(':');
-  return [Number(port), host];
+/** Splits a command such as "c1-7 append k some text". Missing parts are "". */
+export function parseCommand(command: string) {
+  const [id = '', operation = '', key = '', ...words] = command.split(' ');
+  return { id, operation, key, text: words.join(' ') };
 }
 
-// macOS needs the larger buffer to send long values.
-const socket = createSocket({ type: 'udp4', sendBufferSize: 65_536 });
-socket.on('message', (datagram, { address, port }) => {
-  let message: Message | null;
-  try {
-    message = JSON.parse(datagram.toString());
-  } catch {
-    return; // servers also send a few datagrams that are not JSON
-  }
-  const from = peers.find((uid) => addresses[uid] === `${address}:${port}`);
-  if (message?.type === 'propose') propose(message['value']);
-  else if (message !== null && from !== undefined) receive(from, message);
-});
-socket.bind(...endpointOf(me), () => {
-  console.log(`server ${me} listens on ${addresses[me]}`);
-  // Ask the peers whether this server has missed anything.
-  send(peers, { type: 'sync_request', instanceNumber: 1, digest: EMPTY_CHAIN_DIGEST });
+function emptyOutput() {
+  return {
+    save: {} as Disk,
+    send: [] as object[],
+    applied: [] as object[],
+    replies: [] as object[],
+  };
+}
+
+let server: Server;
+createInterface({ input: process.stdin }).on('line', (line) => {
+  const input = JSON.parse(line);
+  if (input.type === 'start') server = new Server(input.uid, input.servers, input.disk);
+  server.random = input.random;
+  if (input.type === 'start') server.onStart();
+  else if (input.type === 'message') server.onMessage(input.from, input.message);
+  else if (input.type === 'tick') server.onTick();
+  else if (input.type === 'request') server.onRequest(input.command);
+  console.log(JSON.stringify(server.output));
+  server.output = emptyOutput();
 });

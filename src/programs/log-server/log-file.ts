@@ -11,27 +11,53 @@ import { isSavedLine } from '../../learn/textbook/log-schemas.ts';
 import type { SavedState } from '../../learn/textbook/textbook-log.ts';
 import { checkVersion } from '../../validation/format-version.ts';
 
-export class LogFile {
+/** What the lines after the first one hold. A student's program saves something else than a log server. */
+export interface SaveFormat<Save> {
+  readonly name: string;
+  toJson(save: Save): object;
+  /** Returns null if the line is invalid. */
+  fromJson(line: unknown, uids: readonly Uid[]): Save | null;
+}
+
+export const ACCEPTOR_SAVES: SaveFormat<SavedState> = {
+  name: 'textbook log',
+  toJson: ({ promisedId, entries }) => ({ promisedId, entries: Object.values(entries) }),
+  fromJson: (line, uids) => {
+    if (!isSavedLine(line, uids)) return null;
+    return { ...line, entries: Object.fromEntries(line.entries.map((one) => [one.slot, one])) };
+  },
+};
+
+export class LogFile<Save> {
   /** The saves of earlier runs, in order. */
-  readonly saves: readonly SavedState[];
+  readonly saves: readonly Save[];
   /** What was dropped from the end of the file; empty if nothing was. */
   readonly tornText: string;
   readonly #file: number;
+  readonly #format: SaveFormat<Save>;
 
   /** Opens or creates the file. Throws a `Failure` if it is lost, damaged or another's. */
-  constructor(directory: string, uid: Uid, uids: readonly Uid[]) {
+  constructor(directory: string, uid: Uid, uids: readonly Uid[], format: SaveFormat<Save>) {
+    this.#format = format;
     const path = join(directory, `${uid}.textbook.ndjson`);
-    const header = JSON.stringify({ version: 1, format: 'textbook log', uid, uids });
+    const header = JSON.stringify({ version: 1, format: format.name, uid, uids });
     try {
       createUnlessLost(path, '');
       const text = fs.readFileSync(path, 'utf8');
       const isNew = header.startsWith(text); // a crash may have left a part of the first line
       const [first = '', ...lines] = (isNew ? header : text).split(/\r?\n/);
       checkVersion(parseJson(first)?.version);
-      if (first !== header) throw new Error(`it is not the log of ${uid} in this cluster`);
+      if (first !== header) {
+        const advice = 'to begin again, start all servers with a new --state-dir';
+        throw new Error(
+          `it is not the log of ${uid} in this cluster, or is another program's; ${advice}`,
+        );
+      }
       // A power cut may have torn the last line. No message depends on it, so it is dropped.
       this.tornText = parseJson(lines.at(-1)) === undefined ? (lines.pop() ?? '') : '';
-      this.saves = lines.map((line, index) => parseLine(line, index + 2, uids));
+      this.saves = lines.map((line, index) => {
+        return format.fromJson(parseJson(line), uids) ?? throwDamaged(index + 2);
+      });
 
       const kept = isNew ? '' : text.slice(0, text.length - this.tornText.length);
       if (kept !== text) fs.truncateSync(path, Buffer.byteLength(kept));
@@ -45,8 +71,8 @@ export class LogFile {
   }
 
   /** Returns once the changes would survive a power cut. An exception ends the server. */
-  save({ promisedId, entries }: SavedState): void {
-    this.#append(`${JSON.stringify({ promisedId, entries: Object.values(entries) })}\n`);
+  save(changes: Save): void {
+    this.#append(`${JSON.stringify(this.#format.toJson(changes))}\n`);
   }
 
   close(): void {
@@ -59,13 +85,9 @@ export class LogFile {
   }
 }
 
-function parseLine(line: string, lineNumber: number, uids: readonly Uid[]): SavedState {
-  const save: unknown = parseJson(line);
-  if (!isSavedLine(save, uids)) {
-    const advice = 'leave this server stopped, or start all servers with a new --state-dir';
-    throw new Error(`line ${lineNumber} is damaged: ${advice}`);
-  }
-  return { ...save, entries: Object.fromEntries(save.entries.map((one) => [one.slot, one])) };
+function throwDamaged(lineNumber: number): never {
+  const advice = 'leave this server stopped, or start all servers with a new --state-dir';
+  throw new Error(`line ${lineNumber} is damaged: ${advice}`);
 }
 
 /** Returns undefined if the line is not JSON. */

@@ -10,11 +10,13 @@ import {
 import type { ClientAddress } from '../../environment.ts';
 import { type Address, addressOf, formatAddress, splitAddress } from '../../io/cluster.ts';
 import { PROBE } from '../../io/udp/fragmentation.ts';
-import type { LogReplica } from '../../learn/textbook/log-replica.ts';
 import { isLogMessage } from '../../learn/textbook/log-schemas.ts';
+import type { Replica } from '../../learn/textbook/simulated-servers.ts';
 import type { Message } from '../../learn/textbook/textbook-log.ts';
 import { clusterName, type Reply } from '../../messages.ts';
 import type { LogOptions } from './options.ts';
+
+type Receiver = Pick<Replica, 'receive' | 'receiveFromClient'>;
 
 export class LogMessenger {
   /** Called for each message to (`→`) or from (`←`) a peer, before it can be lost or handled. */
@@ -31,7 +33,7 @@ export class LogMessenger {
   }
 
   /** Passes each valid message to the replica, and the reason for each other one to `onIgnored`. */
-  listen(replica: LogReplica, onIgnored: (why: string) => void): void {
+  listen(replica: Receiver, onIgnored: (why: string) => void): void {
     this.#socket.on('message', (bytes, source) => {
       if (bytes.equals(PROBE)) return; // a client sends it before each retry
       const why = this.#receive(replica, bytes, source);
@@ -40,7 +42,7 @@ export class LogMessenger {
   }
 
   /** Handles a datagram, or returns why not. Its source says whether a peer has sent it. */
-  #receive(replica: LogReplica, bytes: Buffer, { address, port }: RemoteInfo): string | undefined {
+  #receive(replica: Receiver, bytes: Buffer, { address, port }: RemoteInfo): string | undefined {
     const { cluster, uids } = this.#options;
     const source = formatAddress({ host: address, port });
     const peer = uids.find((uid) => formatAddress(addressOf(cluster, uid)) === source);

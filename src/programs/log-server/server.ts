@@ -8,7 +8,7 @@ import { lockFiles } from '../../io/disk/file-lock.ts';
 import { describeBindError, openSocket } from '../../io/udp/open-socket.ts';
 import { LogReplica } from '../../learn/textbook/log-replica.ts';
 import { LogServer } from '../../learn/textbook/textbook-log.ts';
-import { LogFile } from './log-file.ts';
+import { ACCEPTOR_SAVES, LogFile } from './log-file.ts';
 import { LogMessenger } from './messenger.ts';
 import { readLogOptions } from './options.ts';
 import { LogTerminal } from './terminal.ts';
@@ -21,7 +21,7 @@ await runProgram(async (args) => {
   });
   const directory = resolveStateDirectory(options.stateDirectory);
   await lockFiles(directory, uid);
-  const file = new LogFile(directory, uid, uids);
+  const file = new LogFile(directory, uid, uids, ACCEPTOR_SAVES);
   const messenger = new LogMessenger(socket, options);
   const log = new LogServer(uid, quorumOf(uids.length), file.saves);
   const replica = new LogReplica(log, uids, {

@@ -24,6 +24,7 @@ const PROGRAMS: Record<string, (directory: string) => string[]> = {
     'sh',
     process.execPath,
     'server.ts',
+    'C',
   ],
   'test/tools/bench/bench.ts': (directory) => ['--no-memory', '--state-dir', directory],
   'test/tools/chaos/chaos.ts': () => [],

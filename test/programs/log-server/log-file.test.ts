@@ -4,7 +4,7 @@ import { appendFileSync, copyFileSync, readFileSync, renameSync, writeFileSync }
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { LogAcceptor } from '../../../src/learn/textbook/textbook-log.ts';
-import { LogFile } from '../../../src/programs/log-server/log-file.ts';
+import { ACCEPTOR_SAVES, LogFile } from '../../../src/programs/log-server/log-file.ts';
 import { temporaryDirectory } from '../../support/processes.ts';
 import { storedData } from '../../support/stored-data.ts';
 
@@ -16,7 +16,7 @@ function copyStored(t: TestContext, uid = 'A') {
   const path = join(directory, `${uid}.textbook.ndjson`);
   copyFileSync(storedData('2.0/textbook/A.textbook.ndjson'), path);
   const open = (uids = UIDS) => {
-    const file = new LogFile(directory, uid, uids);
+    const file = new LogFile(directory, uid, uids, ACCEPTOR_SAVES);
     t.after(() => file.close());
     return file;
   };
@@ -34,7 +34,7 @@ test('a file of version 1 gives the latest promise, and the latest entry of each
 
 test('a file that was used and is missing is refused, and that of a new server is not', (t) => {
   const directory = temporaryDirectory(t);
-  const open = (uid: string) => new LogFile(directory, uid, UIDS).close();
+  const open = (uid: string) => new LogFile(directory, uid, UIDS, ACCEPTOR_SAVES).close();
   const path = join(directory, 'B.textbook.ndjson');
   open('B');
   renameSync(path, `${path}.aside`);

@@ -5,8 +5,6 @@ import { join } from 'node:path';
 import { suite, type TestContext, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { listFiles } from '../../../src/io/cli/list-files.ts';
-import { STAGES } from '../../../src/learn/conformance/stages.ts';
-import { runStageNumber } from '../../learn/conformance/servers.ts';
 import { parseListings, readBookFile } from '../../support/book.ts';
 import {
   type Cluster,
@@ -45,13 +43,6 @@ async function build(t: TestContext, ...edits: Edit[]): Promise<string> {
 }
 
 suite('The small server', { concurrency: 3 }, () => {
-  test('passes every scripted stage of npm run conform', async (t) => {
-    const command = [process.execPath, await build(t)];
-    for (const { number } of STAGES.filter(({ generate }) => !generate)) {
-      assert.equal((await runStageNumber(number, command)).mistake?.message, undefined);
-    }
-  });
-
   test('refuses to start if its file is gone from a directory that it has used', async (t) => {
     const cluster = await prepareCluster(t);
     const first = await startC(t, cluster);

@@ -1,81 +1,102 @@
-/** The stages for the acceptor and its disk. */
-import type { ProposalId } from '../../../composable-paxos.ts';
-import type { Peers } from '../peers.ts';
-import { sentByServer } from '../transcript.ts';
-import { FIG_LINK, PEAR_LINK, PLUM_LINK } from './links.ts';
+/** Stages 1 to 3: C answers its peers, and never leads. No time passes. */
+import { FIG, PEAR, PLUM, withThree } from './situation.ts';
 
-export async function promiseAndAccept(peers: Peers): Promise<void> {
-  await peers.prepareUntilPromised('A');
-  await peers.proposeUntilAccepted('A', PLUM_LINK);
-}
+export const ONE_PROMISE = [
+  withThree('A campaigns and proposes, and repeats both messages', async (script) => {
+    await script.campaign('2.A', 'BC');
+    script.suspect('refuses-equal-id', 'no-answer');
+    await script.campaign('2.A', 'C');
+    script.suspect('no-answer');
+    await script.propose('2.A', 1, PLUM, 'C');
+    script.suspect('refuses-equal-id', 'no-answer');
+    await script.propose('2.A', 1, PLUM, 'C');
+  }),
+  withThree('B outbids A, whose messages come late', async (script) => {
+    await script.campaign('2.A', 'B');
+    await script.campaign('3.B', 'C');
+    await script.campaign('2.A', 'C');
+    await script.propose('2.A', 1, PLUM, 'C');
+    script.suspect('promise-per-slot', 'broken-promise');
+    await script.propose('2.A', 2, PEAR, 'C');
+    await script.propose('2.A', 7, FIG, 'C');
+  }),
+  withThree('A and B outbid each other with close ids', async (script) => {
+    await script.campaign('2.A', 'C');
+    script.suspect('id-order', 'no-answer', 'broken-promise');
+    for (const id of ['2.B', '2.A', '3.A', '2.B']) await script.campaign(id, 'C');
+  }),
+  withThree('The numbers of the ids reach two digits', async (script) => {
+    await script.campaign('9.A', 'C');
+    script.suspect('ids-as-text', 'no-answer', 'broken-promise');
+    for (const id of ['10.B', '9.A']) await script.campaign(id, 'C');
+  }),
+  withThree('C gets an accept of B, but has missed its prepare', async (script) => {
+    await script.campaign('2.A', 'C');
+    await script.campaign('3.B', 'A');
+    await script.propose('3.B', 1, PEAR, 'C');
+    script.suspect('accept-raises-promise', 'broken-promise');
+    await script.propose('2.A', 2, PLUM, 'C');
+  }),
+];
 
-export async function refuseLowerIds(peers: Peers): Promise<void> {
-  await sendLowerIds(peers, await peers.prepareUntilPromised('B'));
-}
+export const REPORTS = [
+  withThree('B takes over from A, whose accept for slot 2 was lost', async (script) => {
+    await script.campaign('2.A', 'BC');
+    await script.propose('2.A', 1, PLUM, 'AC');
+    await script.propose('2.A', 2, PEAR, 'A');
+    await script.propose('2.A', 3, FIG, 'AC');
+    await script.campaign('3.B', 'C');
+    await script.campaign('4.B', 'C');
+  }),
+  withThree('B knows that slot 1 is chosen, and asks from slot 2 on', async (script) => {
+    await script.campaign('2.A', 'BC');
+    await script.propose('2.A', 1, PLUM, 'ABC');
+    await script.propose('2.A', 2, PEAR, 'C');
+    await script.propose('2.A', 10, FIG, 'C');
+    await script.campaign('3.B', 'C', 2);
+  }),
+  withThree('B proposes in two slots in which C has voted for A', async (script) => {
+    await script.campaign('2.A', 'BC');
+    await script.propose('2.A', 1, PLUM, 'C');
+    await script.propose('2.A', 2, FIG, 'AC');
+    await script.campaign('3.B', 'A');
+    script.suspect('keeps-old-entry', 'incomplete-report', 'false-report', 'no-answer');
+    await script.propose('3.B', 1, PEAR, 'C');
+    await script.propose('3.B', 2, FIG, 'C');
+    await script.campaign('4.A', 'C');
+  }),
+  withThree('C must refuse an accept, and is then asked for its entries', async (script) => {
+    await script.campaign('2.A', 'B');
+    await script.campaign('3.B', 'C');
+    await script.propose('2.A', 1, PLUM, 'C');
+    await script.campaign('4.A', 'C');
+  }),
+];
 
-/** Tests that the server refuses ids below one that it has accepted but never promised. */
-export async function treatVoteAsPromise(peers: Peers): Promise<void> {
-  await peers.prepareUntilPromised('A');
-  const { id } = await peers.proposeUntilAccepted('B', PLUM_LINK, { skipsPrepare: true });
-  await sendLowerIds(peers, id);
-}
-
-/** Tests that each promise reports the server's latest vote. */
-export async function reportVote(peers: Peers): Promise<void> {
-  await peers.prepareUntilPromised('A');
-  await peers.proposeUntilAccepted('A', PLUM_LINK);
-  // Prepare twice: a buggy server may erase its vote, or change the vote's id, when it first
-  // promises.
-  await peers.prepareUntilPromised('B');
-  await peers.prepareUntilPromised('A');
-  await peers.proposeUntilAccepted('B', PEAR_LINK);
-  await peers.prepareUntilPromised('A');
-}
-
-/** Tests that promises and votes survive a restart of the server's process. */
-export async function surviveKill(peers: Peers): Promise<void> {
-  const promisedId = await peers.prepareUntilPromised('B');
-  await peers.session.restart();
-  await sendLowerIds(peers, promisedId);
-
-  const vote = await peers.proposeUntilAccepted('B', PLUM_LINK, { skipsPrepare: true });
-  await peers.session.restart();
-  await sendLowerIds(peers, vote.id);
-}
-
-/**
- * Breaks the server's disk. The server may then exit or stay silent. But if it promises or accepts,
- * it must still refuse lower ids after a restart.
- */
-export async function saveBeforeAnswering(peers: Peers): Promise<void> {
-  const { session } = peers;
-  for (const replyType of ['promise', 'accepted'] as const) {
-    const previousId = await peers.prepareUntilPromised('B');
-    const id = peers.nextId('B');
-    session.breakDisk();
-    await session.waitBriefly({
-      description: `no reply, or a "${replyType}" reply that is sent only after a successful save`,
-      rule: 'save',
-      sendRequest: () =>
-        replyType === 'promise' ? peers.sendPrepare(id) : peers.sendAccept({ id, link: PLUM_LINK }),
-      find: (recent) => sentByServer(recent, replyType).at(0),
-    });
-    await session.restart();
-    // A server that answers first may have died while it saved its previous promise, and never have
-    // read the request. Then it has lost that promise.
-    await sendLowerIds(peers, previousId, id);
-  }
-}
-
-/**
- * Sends prepares and accepts that the server must refuse, because their ids are just below
- * these ids of B. For 5.B, it sends 4.A and then 5.A.
- */
-function sendLowerIds(peers: Peers, ...ids: readonly ProposalId[]): Promise<void> {
-  return peers.sendAndWaitUntilRead(() => {
-    for (const number of ids.flatMap((id) => [id.number - 1, id.number])) {
-      peers.sendPrepare({ number, uid: 'A' });
-      peers.sendAccept({ id: { number, uid: 'A' }, link: FIG_LINK });
-    }
-  });
-}
+/** The numbers are unlike any slot, so that the judge can tell whether a disk has them. */
+export const RESTARTS = [
+  withThree('C promises, and restarts', async (script) => {
+    await script.campaign('17.B', 'C');
+    await script.restart();
+    await script.campaign('16.A', 'C');
+    await script.campaign('30.A', 'C');
+  }),
+  withThree('C votes in several slots, and restarts twice', async (script) => {
+    await script.campaign('17.A', 'BC');
+    await script.propose('17.A', 1, PLUM, 'C');
+    await script.propose('17.A', 2, PEAR, 'C');
+    await script.restart();
+    await script.campaign('30.B', 'AC');
+    await script.propose('30.B', 1, FIG, 'C');
+    await script.restart();
+    await script.campaign('40.A', 'C');
+  }),
+  withThree('C gets an accept of B without its prepare, and restarts', async (script) => {
+    await script.campaign('16.A', 'C');
+    await script.campaign('17.B', 'A');
+    await script.propose('17.B', 1, PEAR, 'C');
+    await script.restart();
+    script.suspect('accept-raises-promise', 'not-saved', 'not-loaded');
+    await script.propose('16.A', 2, PLUM, 'C');
+  }),
+];

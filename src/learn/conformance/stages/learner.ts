@@ -1,75 +1,183 @@
-/**
- * The stages for the learner and the chain. A server shows what it has learned only in a `catchup`
- * message, so these stages repeatedly request its chain.
- */
-import type { Link } from '../../../chain.ts';
-import type { Peers } from '../peers.ts';
-import { FIG_LINK, linkId, PEAR_LINK, PLUM_LINK, requestId } from './links.ts';
+/** Stages 8 and 9: the commit index, from both sides, and the leader that must give it up. */
+import type { Uid } from '../../../composable-paxos.ts';
+import { NO_OP, type Slot } from '../../textbook/textbook-log.ts';
+import { isSameId } from '../rules/facts.ts';
+import { type Script, STUDENT } from '../script.ts';
+import { A_FEW_TICKS, expectNoCampaign, firstCampaign, repeatAll } from './leader.ts';
+import { FIG, PEAR, PLUM, withFive, withThree } from './situation.ts';
 
-const FIRST_INSTANCE = 1;
+/** The real log servers campaign after 8 ticks without a heartbeat. */
+export const MAX_HEARTBEAT_TICKS = 5;
 
-/** The server must learn a value only once a quorum has accepted it under one proposal id. */
-export async function countVotes(peers: Peers): Promise<void> {
-  await peers.prepareUntilPromised('A');
-  const { number } = peers.nextId('A');
-  // Three votes for one link, but no quorum: one is a duplicate, and one has another proposal id.
-  const proposal = { id: { number, uid: 'A' }, link: PLUM_LINK };
-  await peers.sendAndWaitUntilRead(() => {
-    peers.sendAccepted('A', proposal);
-    peers.sendAccepted('A', proposal);
-    peers.sendAccepted('B', { id: { number, uid: 'B' }, link: PLUM_LINK });
-    peers.requestServerChain('B');
+/** Returns the commits that C has sent to a peer, from its message number `first` on. */
+function commitsTo(script: Script, peer: string, first = 0) {
+  return script.sent.slice(first).flatMap(({ to, message }) => {
+    return to === peer && message.type === 'commit' ? message : [];
   });
-  // Only the server itself accepts this proposal. An `accept` message does not count as a vote by
-  // its sender.
-  await peers.proposeUntilAccepted('A', PLUM_LINK);
-  await peers.sendAndWaitUntilRead(() => peers.requestServerChain('B'));
-  // Another link is chosen without the server's vote.
-  await peers.makeChosen({ id: peers.nextId('B'), link: PEAR_LINK });
 }
 
-/** After a value is chosen, the server must start the next instance with no promises or votes. */
-export async function openNextInstance(peers: Peers): Promise<void> {
-  await peers.prepareUntilPromised('A');
-  const first = await peers.proposeUntilAccepted('A', PLUM_LINK);
-  await peers.makeChosen(first);
-  await peers.sendAndWaitUntilRead(() => {
-    // These three messages arrive late: their instance is already decided.
-    peers.sendPrepare(peers.nextId('B'), FIRST_INSTANCE);
-    peers.sendAccepted('A', first, FIRST_INSTANCE);
-    peers.sendAccepted('B', first, FIRST_INSTANCE);
-    // A proposal id may recur in the next instance, where its earlier votes must not count.
-    peers.sendAccepted('A', { id: first.id, link: FIG_LINK });
-    peers.requestServerChain('B');
-  });
-  const second = await peers.proposeUntilAccepted('B', FIG_LINK);
-  await peers.session.restart();
-  await peers.prepareUntilPromised('A');
-  await peers.makeChosen(second);
-  // A's vote arrives before its accept, so the server's own vote may complete the quorum. That vote
-  // must not end up in the next instance.
-  const third = { id: await peers.prepareUntilPromised('A'), link: PEAR_LINK };
-  peers.sendAccepted('A', third);
-  peers.sendAccept(third);
-  await peers.makeChosen(third);
-  await peers.prepareUntilPromised('B');
+export const COMMIT_INDEX = [
+  withThree('C leads, and the accepts for its first command are lost', async (script) => {
+    await script.elect('AB');
+    script.loseAccepts([PLUM]);
+    await script.submit(PLUM);
+    await script.request(PEAR);
+    await script.tick(MAX_HEARTBEAT_TICKS);
+    script.connect('AB');
+    await script.awaitApplied(PLUM);
+    await script.submit(PEAR);
+    await script.awaitApplied(PEAR);
+  }),
+  withThree('C leads, and has nothing to do after one command', async (script) => {
+    await script.elect('AB');
+    await script.submit(PLUM);
+    await script.awaitApplied(PLUM);
+    const index = script.student.maxApplied;
+    for (const peer of 'ABABAB') {
+      const count = script.sent.length;
+      await script.tick(MAX_HEARTBEAT_TICKS);
+      if (commitsTo(script, peer, count).some(({ commitIndex }) => commitIndex >= index)) continue;
+      const missing = `sends ${peer} no commit with the index ${index}`;
+      script.fail('no-heartbeat', `In ${MAX_HEARTBEAT_TICKS} ticks, ${STUDENT} ${missing}.`);
+    }
+  }),
+  withThree('A leads, and its commit index follows its accepts', async (script) => {
+    await script.campaign('2.A', 'BC');
+    await script.propose('2.A', 1, PLUM, 'C');
+    await script.propose('2.A', 2, PEAR, 'C');
+    await script.commit('2.A', 0);
+    await script.propose('2.A', 1, PLUM, 'AB');
+    await script.follow('2.A', 1);
+    await script.awaitApplied(PLUM);
+    await script.commit('2.A', 0); // a late one
+    await expectNoCampaign(script, 'the leader A sends a heartbeat before every tick');
+  }),
+  withThree('A leads, and C has missed the accept for slot 1', async (script) => {
+    await script.campaign('2.A', 'BC');
+    await script.propose('2.A', 1, PLUM, 'AB');
+    await script.propose('2.A', 2, PEAR, 'ABC');
+    script.connect('');
+    await script.follow('2.A', 2);
+    script.connect('A', 'prepare');
+    await script.awaitApplied(PEAR, 'no-catch-up');
+  }),
+  withThree('B leads, and C still holds a value of A that has lost', async (script) => {
+    await script.campaign('2.A', 'BC');
+    await script.propose('2.A', 1, PLUM, 'C');
+    await script.campaign('3.B', 'A');
+    await script.propose('3.B', 1, PEAR, 'AB');
+    await script.follow('3.B', 1);
+    await script.awaitApplied(PEAR, 'no-catch-up');
+  }),
+  withThree('A leads, and C restarts', async (script) => {
+    await script.campaign('2.A', 'BC');
+    await script.propose('2.A', 1, PLUM, 'ABC');
+    await script.follow('2.A', 1);
+    await script.awaitApplied(PLUM);
+    await script.restart();
+    const id = script.nextId('A');
+    await script.campaign(id, 'B');
+    await script.propose(id, 1, PLUM, 'AB');
+    await script.propose(id, 2, PEAR, 'AB');
+    await script.follow(id, 2);
+    await script.awaitApplied(PEAR, 'no-catch-up');
+  }),
+  withThree('C takes over from A, and B has missed all that A got chosen', async (script) => {
+    await script.campaign('2.A', 'BC');
+    await script.propose('2.A', 1, PLUM, 'AC');
+    await script.propose('2.A', 2, PEAR, 'AC');
+    await script.follow('2.A', 2);
+    await script.awaitApplied(PEAR);
+    await script.elect('B');
+    const findMissing = () => {
+      const proposalId = script.latestCampaign?.prepare.message.proposalId ?? null;
+      const { votes } = script.facts.of('B');
+      return [1, 2].find(
+        (slot) => !isSameId(votes.get(slot)?.at(-1)?.proposalId ?? null, proposalId),
+      );
+    };
+    script.beforeTick = async () => {
+      const [commit, firstSlot] = [commitsTo(script, 'B').at(-1), findMissing()];
+      if (commit === undefined || firstSlot === undefined) return;
+      await script.send('B', STUDENT, { type: 'behind', proposalId: commit.proposalId, firstSlot });
+    };
+    const fact = 'does not send B the slots that it lacks';
+    await script.until(() => findMissing() === undefined, 'ignores-behind', fact);
+  }),
+];
+
+/** Lets C lead five servers, and get only A's vote for `PLUM`. Returns its slot. */
+async function proposeToOnlyA(script: Script): Promise<Slot> {
+  await script.elect('AB');
+  script.loseAccepts([PLUM], 'A');
+  await script.submit(PLUM);
+  await script.tick(A_FEW_TICKS);
+  const proposals = [...script.facts.proposals.values()].flat();
+  return Math.min(...proposals.flatMap((one) => (one.proposalValue === PLUM ? one.slot : [])));
 }
 
-/** The server must apply reads and client requests to its chain, and skip repeated requests. */
-export async function applyLinks(peers: Peers): Promise<void> {
-  const request = (client: number, counter: number) =>
-    requestId({ client, since: FIRST_INSTANCE, counter });
-  const links: readonly Link[] = [
-    { read: null, id: linkId('B', 1) }, // a read, which leaves the value unchanged
-    { update: 'plum', id: linkId('A', 1), request: request(1, 9) },
-    { update: 'pear', id: linkId('B', 2), request: request(2, 1) },
-    // The same request through another server, and an older one: neither takes effect.
-    { update: 'plum', id: linkId('B', 3), request: request(1, 9) },
-    { update: 'date', id: linkId('A', 2), request: request(1, 8) },
-    { update: 'fig', id: linkId('A', 3), request: request(1, 10) },
-    { read: null, id: linkId('A', 4) },
-    { update: '', id: linkId('B', 4) },
-  ];
-  await peers.prepareUntilPromised('A');
-  for (const link of links) await peers.makeChosen({ id: peers.nextId('A'), link });
+/** Lets a peer campaign with some others, and finish the slots below `next`. Returns its id. */
+export async function takeOver(script: Script, uid: Uid, others: string, next: Slot) {
+  const id = script.nextId(uid);
+  await script.campaign(id, others);
+  for (let slot = 1; slot < next; slot += 1) {
+    const value = script.facts.proposals.get(slot)?.at(-1)?.proposalValue ?? NO_OP;
+    await script.propose(id, slot, value, uid + others);
+  }
+  return id;
 }
+
+export const STEP_DOWN = [
+  withFive('Only A has voted for the leader C, and then B takes over', async (script) => {
+    const slot = await proposeToOnlyA(script);
+    const id = await takeOver(script, 'B', 'DE', slot);
+    await script.propose(id, slot, PEAR, 'BDE');
+    script.connect('AB', 'prepare');
+    script.suspect('step-down', 'not-chosen', 'leftover', 'no-catch-up');
+    await script.follow(id, slot);
+    await script.awaitApplied(PEAR, 'no-catch-up');
+    await script.tick(MAX_HEARTBEAT_TICKS);
+  }),
+  withThree('The leader C promises B, and then gets a command', async (script) => {
+    await script.elect('A');
+    await script.submit(PLUM);
+    await script.awaitApplied(PLUM);
+    script.connect('AB', 'prepare');
+    await script.campaign(script.nextId('B'), 'C');
+    script.suspect('step-down', 'not-chosen', 'commit-too-high', 'no-campaign');
+    await script.request(PEAR);
+    await script.tick(A_FEW_TICKS);
+    await script.elect('A');
+    await script.submit(FIG);
+    await script.awaitApplied(FIG);
+  }),
+  withThree('A refuses C’s prepare, because it has promised a higher id', async (script) => {
+    const { prepare } = await firstCampaign(script);
+    await script.campaign(script.nextId('A'), 'B');
+    await script.deliver({ from: STUDENT, to: 'A', message: prepare.message });
+    await script.awaitCampaign('step-down');
+  }),
+  withThree('A promise for C’s first campaign arrives during its second', async (script) => {
+    const { prepare } = await firstCampaign(script);
+    await script.campaign(script.nextId('B'), 'C');
+    await script.awaitCampaign();
+    script.suspect('counts-old-answer', 'no-quorum');
+    await script.deliver({ from: STUDENT, to: 'A', message: prepare.message });
+    await script.request(PLUM);
+    await script.tick(A_FEW_TICKS);
+  }),
+  withFive('A’s vote for C’s first id arrives when C leads again', async (script) => {
+    const slot = await proposeToOnlyA(script);
+    const id = await takeOver(script, 'B', 'DE', slot);
+    await script.propose(id, slot, PEAR, 'D');
+    await script.campaign(id, 'C');
+    await script.elect('DE', 'accept');
+    script.arrives = ({ to, message }) => to === 'D' || (to === 'E' && message.type !== 'accept');
+    script.suspect('counts-old-answer', 'not-chosen', 'commit-too-high');
+    await script.tick(A_FEW_TICKS);
+    await repeatAll(script, 'accepted');
+    await script.tick(A_FEW_TICKS);
+    script.connect('DE');
+    await script.awaitApplied(PEAR);
+  }),
+];

@@ -1,0 +1,99 @@
+/** Puts a cluster of the student's servers through a `RandomRun`. */
+import { compareProposalIds, type Uid } from '../../composable-paxos.ts';
+import { Random } from '../../simulator/world/random.ts';
+import { RandomRun, type TestedKind } from '../textbook/random-run.ts';
+import { Stuck } from '../textbook/run-checks.ts';
+import type { RunPlan } from '../textbook/run-plan.ts';
+import { quote } from './clues.ts';
+import { fail, type MistakeName } from './mistakes.ts';
+import { ProgramReplica, TICK_MS } from './program-replica.ts';
+import type { Step, Testbed } from './testbed.ts';
+
+const OPERATIONS = ['append', 'append', 'get', 'put'] as const;
+const KEYS = ['x', 'y'];
+/** A leader has sent a heartbeat, and no server has campaigned, in this last part of the steps. */
+const STABLE_FRACTION = 0.25;
+
+/** Throws a `MistakeError`. */
+export async function runCluster(testbed: Testbed, plan: RunPlan): Promise<void> {
+  const { facts } = testbed.judge;
+  const jobs: (() => Promise<void>)[] = [];
+  const kind: TestedKind<ProgramReplica> = {
+    uids: testbed.uids,
+    checks: facts.checks,
+    create: (uid, surroundings) =>
+      new ProgramReplica(testbed.server(uid), surroundings, (job) => jobs.push(job)),
+    cutPower: (uid) => testbed.steps.push({ crash: uid }),
+    requestOf: (client, number) => {
+      const random = new Random('request', plan.seed, client, number);
+      const operation = random.pick(OPERATIONS);
+      const text = operation === 'get' ? '' : ` ${'abcdefgh'[client - 1]}${number}`;
+      return `${operation} ${random.pick(KEYS)}${text}`;
+    },
+    lastAppliedSlot: ({ uid }) => facts.of(uid).lastApplied ?? facts.of(uid).maxApplied,
+  };
+  const run = new RandomRun(kind, plan);
+  let recoveryStep = 0;
+  run.onCuts = (cuts) => {
+    recoveryStep = testbed.steps.push({ cuts });
+  };
+  try {
+    for (const _ of run.events()) for (const job of jobs.splice(0)) await job();
+  } catch (error) {
+    if (!(error instanceof Stuck)) throw error;
+    explainStuck(testbed, plan, error, recoveryStep);
+  }
+}
+
+/** Names the part that fails: the election, a slot, a reply, or a follower. */
+function explainStuck(testbed: Testbed, plan: RunPlan, stuck: Stuck, recoveryStep: number): never {
+  const { facts } = testbed.judge;
+  const { slot, waiting } = stuck;
+  const connected = testbed.uids.filter((uid) => !plan.isolated.includes(uid));
+  const since = testbed.steps.length - STABLE_FRACTION * (testbed.steps.length - recoveryStep);
+  const prepares = connected.flatMap((uid) => {
+    return [...facts.of(uid).campaigns.values()].map(({ prepare }) => prepare);
+  });
+  const leader = connected.find((uid) => {
+    const { commit } = facts.of(uid);
+    return commit?.arrow === '→' && commit.step > since;
+  });
+  const late = `${plan.recoveryMs / TICK_MS} ticks after the last fault`;
+  const failAt = (
+    name: MistakeName,
+    uid: Uid,
+    fact: string,
+    evidence = testbed.recentMessages(uid),
+  ) => fail({ name, uid, slot, fact: `${late}, ${fact}.`, evidence });
+
+  if (leader === undefined || prepares.some(({ step }) => step > since)) {
+    const evidence = prepares.sort((a, b) => a.step - b.step).slice(-4);
+    return failAt('no-leader', connected[0] ?? 'A', 'no server leads for long', evidence);
+  }
+  if ('laggard' in waiting) {
+    const { laggard } = waiting;
+    const sentOf = (step: Step) =>
+      'output' in step && step.uid === laggard ? step.output.send : [];
+    const sent = testbed.steps.slice(since).flatMap(sentOf);
+    const behind = sent.map(({ message }) => message).findLast(({ type }) => type === 'behind');
+    if (behind?.type === 'behind') {
+      const asks = `${laggard} still asks the leader ${leader} for slot ${behind.firstSlot}`;
+      return failAt('ignores-behind', leader, asks, testbed.recentMessages(laggard));
+    }
+    const fact = `${laggard} has not applied slot ${slot}, although ${leader} leads`;
+    return failAt(laggard === leader ? 'not-applied' : 'no-catch-up', laggard, fact);
+  }
+  const command = quote(waiting.command);
+  const chosenIn = facts.checks.effects.get(waiting.command) ?? Number.POSITIVE_INFINITY;
+  const next = facts.of(leader).maxApplied + 1;
+  if (chosenIn < next) {
+    return failAt('no-reply', leader, `${command} has no reply, although ${leader} has applied it`);
+  }
+  const fact = `${command} has no reply: the leader ${leader} does not get past slot ${next}`;
+  const { commit, promisedId } = facts.of(leader);
+  const rivals = connected
+    .map((uid) => facts.of(uid))
+    .filter((other) => compareProposalIds(other.promisedId, promisedId) > 0);
+  const evidence = [...facts.evidenceFor(next), commit, ...rivals.map(({ promise }) => promise)];
+  fail({ name: 'stuck-slot', uid: leader, slot: next, fact: `${late}, ${fact}.`, evidence });
+}

@@ -1,0 +1,144 @@
+/** The lines that the tester and a student's program exchange: one input, and then one output. */
+import type { Uid } from '../../composable-paxos.ts';
+import { isProposalId, isShortText } from '../../fields.ts';
+import { excerpt, withExpectedText } from '../../validation/mismatch.ts';
+import {
+  type Fields,
+  isIntegerBetween,
+  isListOf,
+  isObjectWithAtLeast,
+  isOneOf,
+  isRecord,
+  isUid,
+  orMissing,
+  orNull,
+  type Shape,
+  validateFields,
+  validateKnownFields,
+} from '../../validation/shapes.ts';
+import { messageSchemas } from '../textbook/log-schemas.ts';
+import type { Command, Entry, Message, Slot } from '../textbook/textbook-log.ts';
+import { Slip } from './mistakes.ts';
+
+/** The keys that a server has saved, with their latest values. */
+export type Disk = Readonly<Record<string, unknown>>;
+
+/** An input. Its line also has a field `random`. */
+export type Input =
+  | {
+      readonly type: 'start';
+      readonly uid: Uid;
+      readonly servers: readonly Uid[];
+      readonly disk: Disk;
+    }
+  | { readonly type: 'tick' }
+  | { readonly type: 'message'; readonly from: Uid; readonly message: Message }
+  | { readonly type: 'request'; readonly command: Command };
+
+/** What a server does in a turn, apart from saving. */
+export interface Output {
+  readonly send: readonly { readonly to: Uid; readonly message: Message }[];
+  readonly applied: readonly { readonly slot: Slot; readonly command: Command }[];
+  readonly replies: readonly { readonly id: string; readonly result: string }[];
+}
+
+export interface ParsedLine {
+  readonly output: Output;
+  /** Null if the line saves nothing. */
+  readonly save: Disk | null;
+}
+
+/** Far more slots than any run uses. It keeps the loops over slots short. */
+const MAX_SLOT = 100_000;
+
+const isText = withExpectedText('a string', (value): value is string => typeof value === 'string');
+/** Go writes an empty list as null. */
+const isOptionalList = <T>(item: Shape<T>) => orMissing(orNull(isListOf(item)));
+
+const isSlot = isIntegerBetween(1, MAX_SLOT);
+const isEntry = isObjectWithAtLeast({
+  slot: isSlot,
+  proposalId: isProposalId,
+  proposalValue: isShortText,
+});
+const MESSAGES: Readonly<Record<Message['type'], Fields>> = {
+  ...messageSchemas(MAX_SLOT),
+  promise: { proposalId: isProposalId, entries: orNull(isListOf(isEntry)) },
+};
+const TYPES = Object.keys(MESSAGES) as Message['type'][];
+const OUTPUT = {
+  save: orMissing(orNull(isRecord)),
+  send: isOptionalList(
+    isObjectWithAtLeast({ to: isUid, message: isObjectWithAtLeast({ type: isOneOf(...TYPES) }) }),
+  ),
+  applied: isOptionalList(isObjectWithAtLeast({ slot: isSlot, command: isText })),
+  replies: isOptionalList(isObjectWithAtLeast({ id: isText, result: isText })),
+};
+
+/**
+ * Parses a program's line, or throws a `Slip`. The result has no unknown fields, and its lists are
+ * sorted wherever their order means nothing. So a program may loop over a hash map to fill them.
+ */
+export function parseOutput(line: string, uids: readonly Uid[]): ParsedLine {
+  const fields = parseObject(line);
+  const problem = validateFields(fields, OUTPUT, uids);
+  if (problem !== null) throw new Slip('invalid-field', `writes an invalid line: ${problem}.`);
+  const { save, send, applied, replies } = fields as Partial<Output & { save: Disk }>;
+  const packets = (send ?? []).map(({ to, message }) => ({ to, message: tidy(message, uids) }));
+  const output = {
+    send: packets.sort((a, b) => compareMessages(a.message, b.message) || compareText(a.to, b.to)),
+    applied: (applied ?? []).map(({ slot, command }) => ({ slot, command })),
+    replies: (replies ?? [])
+      .map(({ id, result }) => ({ id, result }))
+      .sort((a, b) => compareText(a.id, b.id)),
+  };
+  return { output, save: save && Object.keys(save).length > 0 ? save : null };
+}
+
+function parseObject(line: string): Record<string, unknown> {
+  let value: unknown;
+  try {
+    value = JSON.parse(line);
+  } catch {
+    // A printed map or struct begins with a brace too, but names no field of an output.
+    const isMeantAsJson = /^\s*\{\s*(?:$|\}|['"]?(?:save|send|applied|replies)\b)/i.test(line);
+    if (isMeantAsJson) throw new Slip('invalid-json', 'writes a line that is not JSON.');
+  }
+  // Inputs and messages have a type, and an output has none.
+  if (isRecord(value) && !('type' in value)) return value;
+  const what = line.trim() === '' ? 'an empty line' : 'a line';
+  throw new Slip('stray-output', `writes ${what} that is not an output object.`);
+}
+
+/** Returns a message with only its known fields, in a fixed order. Throws a `Slip` if it is invalid. */
+function tidy(message: Message, uids: readonly Uid[]): Message {
+  const fields = message as unknown as Record<string, unknown>;
+  const schema = MESSAGES[message.type];
+  const problem = validateKnownFields(fields, schema, uids);
+  if (problem !== null) {
+    const unknown = Object.keys(fields).find((name) => name !== 'type' && !(name in schema));
+    const isMissing = Object.keys(schema).some((name) => !(name in fields));
+    const hint = isMissing && unknown !== undefined ? ` It has ${excerpt(unknown)}.` : '';
+    throw new Slip('invalid-field', `sends an invalid ${message.type}: ${problem}.${hint}`);
+  }
+  const tidied: Record<string, unknown> = { type: message.type };
+  for (const name in schema) tidied[name] = fields[name];
+  if (message.type === 'promise') {
+    tidied['entries'] = (message.entries ?? []).map(entryOf).sort((a, b) => a.slot - b.slot);
+  }
+  return tidied as unknown as Message;
+}
+
+/** Returns only the fields that make an entry. */
+export function entryOf({ slot, proposalId, proposalValue }: Entry): Entry {
+  return { slot, proposalId, proposalValue };
+}
+
+function compareMessages(a: Message, b: Message): number {
+  const slotOf = (message: Message) => ('slot' in message ? message.slot : 0);
+  return TYPES.indexOf(a.type) - TYPES.indexOf(b.type) || slotOf(a) - slotOf(b);
+}
+
+function compareText(a: string, b: string): number {
+  return Number(a > b) - Number(a < b);
+}

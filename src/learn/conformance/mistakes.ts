@@ -1,0 +1,453 @@
+/** The mistakes that the tester can name, each with its advice and its section of the book. */
+import type { Uid } from '../../composable-paxos.ts';
+import type { Message, Slot } from '../textbook/textbook-log.ts';
+
+interface Description {
+  readonly title: string;
+  readonly advice: string;
+  /** A section of the tutorial. */
+  readonly section: string;
+}
+
+const LINES = 'build-it.adoc#lines';
+const LOCKSTEP = 'build-it.adoc#lockstep';
+const MESSAGES = 'build-it.adoc#messages';
+const DISK = 'build-it.adoc#disk';
+const TIME = 'build-it.adoc#time';
+const COMMANDS = 'build-it.adoc#commands';
+const SLOTS = 'new-leader.adoc#slots';
+const ONE_PROMISE = 'new-leader.adoc#one-promise';
+const TAKEOVER = 'new-leader.adoc#takeover';
+const IN_ORDER = 'applying.adoc#in-order';
+const COMMIT_INDEX = 'applying.adoc#commit-index';
+const RETRIES = 'reads-and-retries.adoc#retries';
+
+/** The mistakes that have nothing to do with Paxos. */
+const SLIPS = {
+  crash: {
+    title: 'Your program crashes, or ends too early',
+    advice: 'See its stderr, if there is any. It must answer lines until its stdin closes.',
+    section: LINES,
+  },
+  hang: {
+    title: 'Your program does not answer',
+    advice:
+      'Every input needs one line, if only {}, with a newline and a flush. Look for an endless ' +
+      'loop, too. If the program is merely slow, raise --timeout.',
+    section: LINES,
+  },
+  'no-flush': {
+    title: 'A flush is missing',
+    advice: 'End each line with a newline, and flush stdout, before you read the next input.',
+    section: LINES,
+  },
+  'stray-output': {
+    title: 'A debugging line is on stdout',
+    advice: 'stdout is only for the answers. Print everything else on stderr.',
+    section: LINES,
+  },
+  'invalid-json': {
+    title: 'The line is not valid JSON',
+    advice: 'Let a JSON library write the whole object, on one line and without indentation.',
+    section: LINES,
+  },
+  'invalid-field': {
+    title: 'A field is misspelt, missing or of the wrong type',
+    advice:
+      'Names are case-sensitive, and a field that is 0 or "" must be written too. If this line is ' +
+      'only for debugging, print it on stderr.',
+    section: LINES,
+  },
+  'extra-lines': {
+    title: 'An input gets more than one line',
+    advice:
+      'Collect all that an input causes in one object, and write it once. When stdin closes, exit.',
+    section: LINES,
+  },
+  flood: {
+    title: 'Your program does not stop sending',
+    advice: 'Look for a loop that prints, or for two messages that answer each other for ever.',
+    section: LINES,
+  },
+  'not-repeatable': {
+    title: 'Your server uses a clock or randomness of its own',
+    advice:
+      'Count ticks, and use the field "random". Threads, and the order of a hash map, are ' +
+      'random too.',
+    section: LOCKSTEP,
+  },
+  'kept-memory': {
+    title: 'Your server remembers something across a "start"',
+    advice: 'One process runs many servers in turn. Reset all variables at each "start".',
+    section: LOCKSTEP,
+  },
+  'wire-protocol': {
+    title: 'This is a server for the wire protocol of server.ts',
+    advice:
+      'This tester wants a server of the log, on stdin and stdout. The changelog names the ' +
+      'release that grades yours.',
+    section: LINES,
+  },
+} satisfies Record<string, Description>;
+
+const ACCEPTOR = {
+  'no-answer': {
+    title: 'A valid prepare or accept gets no yes',
+    advice: 'Unless its id is below your promise, answer its sender in the same line.',
+    section: MESSAGES,
+  },
+  'refuses-equal-id': {
+    title: 'An id that equals the promise is refused',
+    advice: 'Refuse only lower ids. An answer may be lost, so answer a repeat again.',
+    section: ONE_PROMISE,
+  },
+  'wrong-answer': {
+    title: 'An answer does not match its question',
+    advice: 'A promise repeats the id of the prepare. An accepted repeats the id, slot and value.',
+    section: MESSAGES,
+  },
+  'broken-promise': {
+    title: 'A promise is broken',
+    advice: 'Remember the highest id that you have said yes to, and refuse all lower ones.',
+    section: ONE_PROMISE,
+  },
+  'ids-as-text': {
+    title: 'Ids are compared as text',
+    advice: 'As text, "9" comes after "10". Compare the numbers as numbers, and then the uids.',
+    section: MESSAGES,
+  },
+  'id-order': {
+    title: 'Ids are compared in the wrong way',
+    advice: 'The number decides, and between equal numbers the uid: 2.A < 2.B < 3.A.',
+    section: MESSAGES,
+  },
+  'promise-per-slot': {
+    title: 'The promise does not cover every slot',
+    advice: 'Keep one promise for the whole log, and compare every accept with it.',
+    section: ONE_PROMISE,
+  },
+  'accept-raises-promise': {
+    title: 'An accept does not raise the promise',
+    advice: 'The prepare may have been lost. So a vote promises its id too, also on the disk.',
+    section: ONE_PROMISE,
+  },
+  'incomplete-report': {
+    title: 'A promise leaves out a vote',
+    advice: 'Report your latest entry of each slot from firstSlot on, that slot included.',
+    section: ONE_PROMISE,
+  },
+  'false-report': {
+    title: 'A promise reports a vote that was never cast',
+    advice: 'An entry has the slot, the id and the value of an accept to which you said yes.',
+    section: ONE_PROMISE,
+  },
+  'keeps-old-entry': {
+    title: 'A new vote does not replace the old entry',
+    advice: 'Store the id and the value of each accept that you take, even for the same value.',
+    section: ONE_PROMISE,
+  },
+  'not-saved': {
+    title: 'A promise or a vote is not on the disk',
+    advice:
+      'Put it into "save", in the line that has the answer. Saving a key replaces all that ' +
+      'the key held.',
+    section: DISK,
+  },
+  'not-loaded': {
+    title: 'The disk seems to have it, but it is not loaded',
+    advice:
+      'At "start", restore the promise and all entries from "disk". Note that JSON turns the ' +
+      'keys of a map into strings, and a tuple into a list.',
+    section: DISK,
+  },
+} satisfies Record<string, Description>;
+
+const LEADER = {
+  'no-campaign': {
+    title: 'Your server does not campaign',
+    advice:
+      'When no leader is heard for some ticks, send a prepare to each server. Count the ticks: ' +
+      'they take no real time, so a clock does not help.',
+    section: TIME,
+  },
+  'gives-up': {
+    title: 'A campaign that fails is not tried again',
+    advice: 'While you have no quorum, repeat your prepare, or campaign again with a higher id.',
+    section: TIME,
+  },
+  'low-id': {
+    title: 'A campaign begins with too low an id',
+    advice: 'Pick a number above that of your promise.',
+    section: MESSAGES,
+  },
+  'foreign-id': {
+    title: 'A message has the wrong id',
+    advice:
+      'A prepare, an accept and a commit have the id of your own campaign, even for a value ' +
+      'that you have adopted, or that is chosen.',
+    section: TAKEOVER,
+  },
+  'reused-id': {
+    title: 'An id is used again after a restart',
+    advice: 'Promise your own id when you campaign, and save that. The next id must be higher.',
+    section: 'proposer.adoc#rule-unique-id',
+  },
+  'first-slot': {
+    title: 'A prepare does not ask about every open slot',
+    advice: 'firstSlot is your commit index + 1. An entry that you hold need not be chosen.',
+    section: TAKEOVER,
+  },
+  'no-quorum': {
+    title: 'A candidate proposes without a quorum',
+    advice: 'Wait for promises from more than half of "servers", yourself included.',
+    section: SLOTS,
+  },
+  'counts-twice': {
+    title: 'A server’s answer is counted twice',
+    advice: 'Messages can arrive twice. Keep the set of servers that have answered, not a count.',
+    section: 'acceptor.adoc#rule-quorum',
+  },
+  'counts-old-answer': {
+    title: 'An answer to an earlier campaign is counted',
+    advice: 'Count only promises and votes with your current id, and begin each campaign at zero.',
+    section: 'proposer.adoc#learner',
+  },
+  'forgets-itself': {
+    title: 'A leader does not count itself',
+    advice: 'You are an acceptor too. Promise and vote like the others, and count that.',
+    section: MESSAGES,
+  },
+  'own-acceptor': {
+    title: 'A leader counts itself, but does not act as an acceptor',
+    advice: 'Your own promise and your own votes must be stored and saved like any others.',
+    section: MESSAGES,
+  },
+  'no-proposal': {
+    title: 'A leader does not propose a command',
+    advice: 'With a quorum of promises, send an accept for each request, in the next free slot.',
+    section: SLOTS,
+  },
+  'two-values': {
+    title: 'One id carries two values in a slot',
+    advice: 'Give each command a slot of its own. After the takeover, ignore further promises.',
+    section: SLOTS,
+  },
+  invented: {
+    title: 'A value comes from no client',
+    advice: 'Propose a request’s whole command, with its id, or exactly "no-op".',
+    section: COMMANDS,
+  },
+  'no-resend': {
+    title: 'A lost accept is not sent again',
+    advice: 'On a tick, a leader repeats the accepts of its open slots.',
+    section: IN_ORDER,
+  },
+  'needless-campaign': {
+    title: 'Your server campaigns although there is a leader',
+    advice:
+      'A leader keeps its id for all commands. A follower restarts its election timer at each ' +
+      'heartbeat of the leader.',
+    section: TIME,
+  },
+  'not-adopted': {
+    title: 'A reported value is replaced',
+    advice: 'It may be chosen. Propose it again in its slot, and new commands after the last one.',
+    section: TAKEOVER,
+  },
+  'ignores-own-entries': {
+    title: 'A new leader overlooks its own entries',
+    advice: 'You are a part of your quorum, so your own entries count as reported.',
+    section: TAKEOVER,
+  },
+  'not-highest': {
+    title: 'The adopted value is not the one with the highest id',
+    advice: 'In each slot, compare the entries’ ids. Order, frequency and value do not matter.',
+    section: TAKEOVER,
+  },
+  'unfinished-slot': {
+    title: 'A new leader does not finish a reported slot',
+    advice: 'Once you have a quorum, propose each reported value again. Do not wait for a client.',
+    section: TAKEOVER,
+  },
+  'unfilled-gap': {
+    title: 'A gap is not filled',
+    advice: 'Propose "no-op" in each slot that no promise reports, below the last reported one.',
+    section: 'new-leader.adoc#no-op',
+  },
+  'step-down': {
+    title: 'A leader does not step down',
+    advice:
+      'On seeing a higher id, stop leading or campaigning, and send nothing more under the old ' +
+      'id. If you then hear no leader, campaign with a higher one.',
+    section: 'applying.adoc#step-down',
+  },
+} satisfies Record<string, Description>;
+
+const LEARNER = {
+  'not-chosen': {
+    title: 'A command is applied that is not chosen',
+    advice:
+      'A leader needs the votes of a quorum, in that slot and under its id. A follower needs a ' +
+      'commit that covers the slot, and an entry with the commit’s id.',
+    section: IN_ORDER,
+  },
+  'not-applied': {
+    title: 'A chosen command is not applied',
+    advice: 'Once you know that the next slot is chosen, list it in "applied".',
+    section: IN_ORDER,
+  },
+  'out-of-order': {
+    title: 'Slots are not applied in order',
+    advice: 'Apply each slot once, and never past a gap. List only the new ones in "applied".',
+    section: IN_ORDER,
+  },
+  'commit-too-high': {
+    title: 'A commit index covers a slot that is not chosen',
+    advice: 'The commit index is the last slot before the first gap, and 0 in an empty log.',
+    section: IN_ORDER,
+  },
+  'no-heartbeat': {
+    title: 'A leader does not announce its commit index',
+    advice: 'On a tick, send a commit to each other server, even if nothing is new.',
+    section: TIME,
+  },
+  leftover: {
+    title: 'A leftover is taken for the chosen value',
+    advice: 'A commit confirms only entries with its own id. For any other slot, send a behind.',
+    section: COMMIT_INDEX,
+  },
+  'no-catch-up': {
+    title: 'A follower does not catch up',
+    advice:
+      'While you cannot apply all that a commit covers, answer it with a behind. That has the ' +
+      'commit’s id, and the first slot that you lack.',
+    section: COMMIT_INDEX,
+  },
+  'ignores-behind': {
+    title: 'A leader does not help a follower to catch up',
+    advice:
+      'Answer a behind with accepts from its firstSlot on, under your id. That includes the ' +
+      'slots that were chosen before you led.',
+    section: COMMIT_INDEX,
+  },
+} satisfies Record<string, Description>;
+
+const CLIENTS = {
+  'no-reply': {
+    title: 'A client gets no reply',
+    advice: 'Reply when you apply its command. If you have applied it before, reply again.',
+    section: COMMANDS,
+  },
+  'early-reply': {
+    title: 'A reply comes before its command is applied',
+    advice: 'Reply to the command that you apply. Your own proposal for a slot may lose.',
+    section: IN_ORDER,
+  },
+  'wrong-result': {
+    title: 'A result is wrong',
+    advice: 'It is the key’s value just after the command, with all earlier slots applied.',
+    section: COMMANDS,
+  },
+  'executed-twice': {
+    title: 'A retry is not recognized',
+    advice:
+      'A command can be chosen in two slots. When you apply a slot, skip a command whose id ' +
+      'you have executed, and reply with its first result.',
+    section: RETRIES,
+  },
+  'late-duplicate': {
+    title: 'A late copy of an old request takes effect',
+    advice: 'Skip every request that you have executed, not only a client’s last one.',
+    section: RETRIES,
+  },
+  'stale-read': {
+    title: 'A read misses a write',
+    advice: 'A leader may have been replaced without knowing it. Put a get through the log too.',
+    section: 'reads-and-retries.adoc#reads',
+  },
+} satisfies Record<string, Description>;
+
+const CLUSTER = {
+  'no-leader': {
+    title: 'The servers do not settle on a leader',
+    advice:
+      'Vary the election timeout with "random", and restart the timer when you promise. A ' +
+      'campaign needs an id above every id that its quorum has promised.',
+    section: TIME,
+  },
+  'stuck-slot': {
+    title: 'A slot stays open, although there is a leader',
+    advice:
+      'A leader repeats its open accepts, and takes a retry that is not in its log. A server ' +
+      'that refuses the leader must say so with a nack, or campaign itself.',
+    section: TIME,
+  },
+  disagreement: {
+    title: 'The log is not safe',
+    advice: 'No message broke a rule by itself. In the replay, follow the votes in this slot.',
+    section: TAKEOVER,
+  },
+} satisfies Record<string, Description>;
+
+export const MISTAKES = { ...SLIPS, ...ACCEPTOR, ...LEADER, ...LEARNER, ...CLIENTS, ...CLUSTER };
+export type MistakeName = keyof typeof MISTAKES;
+export type SlipName = keyof typeof SLIPS;
+
+export function isSlip(name: MistakeName): boolean {
+  return name in SLIPS;
+}
+
+/** A message that the server `uid` has sent (`→`) or received (`←`) in a step of the run. */
+export interface Seen<M extends Message = Message> {
+  readonly step: number;
+  readonly uid: Uid;
+  readonly arrow: '→' | '←';
+  readonly peer: Uid;
+  readonly message: M;
+}
+
+/** One line of a verdict's evidence. */
+export interface Clue {
+  /** The index of the step of the run that it describes; null if there is none. */
+  readonly step: number | null;
+  readonly text: string;
+}
+
+/** Messages, and other lines, in any order. Those that do not exist are left out. */
+export type Evidence = readonly (Seen | Clue | null | undefined)[];
+
+/** What the tester has found. */
+export interface Mistake {
+  readonly name: MistakeName;
+  /** The server to look at. */
+  readonly uid: Uid;
+  /** What has happened, in a sentence. */
+  readonly fact: string;
+  readonly evidence: Evidence;
+  /** The slot to look at, if there is one. */
+  readonly slot?: Slot;
+}
+
+/** Ends a run at a mistake. */
+export class MistakeError extends Error {
+  readonly mistake: Mistake;
+
+  constructor(mistake: Mistake) {
+    super(mistake.fact);
+    this.mistake = mistake;
+  }
+}
+
+export function fail(mistake: Mistake): never {
+  throw new MistakeError(mistake);
+}
+
+/** A program has not answered with one valid line. The message continues after a server's name. */
+export class Slip extends Error {
+  readonly slipName: SlipName;
+
+  constructor(slipName: SlipName, message: string) {
+    super(message);
+    this.slipName = slipName;
+  }
+}

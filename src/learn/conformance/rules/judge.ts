@@ -1,0 +1,100 @@
+/**
+ * Holds each turn of a run against the rules, and fails at the first mistake. The rules forbid only
+ * what is unsafe. What a server must do, and how soon, is up to the stages.
+ */
+import type { Uid } from '../../../composable-paxos.ts';
+import { formatId } from '../../../trace/text-providers.ts';
+import { Harm, RunChecks } from '../../textbook/run-checks.ts';
+import type { Message } from '../../textbook/textbook-log.ts';
+import type { Turn } from '../lockstep.ts';
+import { fail, type Seen } from '../mistakes.ts';
+import { checkAccepted, checkPromise } from './acceptor.ts';
+import { ClientRules } from './clients.ts';
+import { Facts } from './facts.ts';
+import { checkCommit, checkPrepare, checkProposal } from './leader.ts';
+import { checkApplied } from './learner.ts';
+
+export class Judge {
+  readonly facts: Facts;
+  readonly #clients: ClientRules;
+
+  constructor(uids: readonly Uid[]) {
+    const checks = new RunChecks(uids.length);
+    this.facts = new Facts(uids, checks);
+    this.#clients = new ClientRules(checks);
+  }
+
+  /** Judges the turn that is this step of the run. Throws a `MistakeError`. */
+  judge(step: number, turn: Turn): void {
+    try {
+      this.#judge(step, turn);
+    } catch (error) {
+      if (!(error instanceof Harm)) throw error;
+      const { slot, message: fact } = error;
+      const evidence = this.facts.evidenceFor(slot);
+      fail({ name: 'disagreement', uid: turn.uid, slot, fact, evidence });
+    }
+  }
+
+  #judge(step: number, { uid, input, output }: Turn): void {
+    const server = this.facts.of(uid);
+    let cause: Seen | null = null;
+    if (input.type === 'start') {
+      server.start = { step, disk: JSON.stringify(input.disk) };
+      server.lastApplied = null;
+    } else if (input.type === 'request') {
+      this.#clients.noteRequest(step, uid, input.command);
+    } else if (input.type === 'message') {
+      cause = { step, uid, arrow: '←', peer: input.from, message: input.message };
+      this.#noteReceived(cause);
+    }
+    for (const { slot, command } of output.applied) {
+      checkApplied(this.facts, { step, uid, slot, command }, cause);
+    }
+    // A clue reads better if it shows a message to a peer, so a server's own copy comes last.
+    const sends = output.send.toSorted((a, b) => Number(a.to === uid) - Number(b.to === uid));
+    for (const { to, message } of sends) {
+      this.#checkSent({ step, uid, arrow: '→', peer: to, message }, cause);
+    }
+    for (const { id, result } of output.replies) this.#clients.checkReply(step, uid, id, result);
+  }
+
+  #noteReceived(seen: Seen): void {
+    const { uid, peer, message } = seen;
+    const server = this.facts.of(uid);
+    if (message.type === 'accept') server.noteOffer(message);
+    if (isOfType(seen, 'prepare')) server.prepares.set(formatId(message.proposalId), seen);
+    if (isOfType(seen, 'commit') && peer !== uid) server.commit = seen;
+    if (isOfType(seen, 'promise') && peer !== uid) {
+      const promises = server.campaigns.get(formatId(message.proposalId))?.promises;
+      if (promises?.has(peer) === false) promises.set(peer, seen);
+    }
+  }
+
+  #checkSent(seen: Seen, cause: Seen | null): void {
+    const { facts } = this;
+    if (isOfType(seen, 'prepare')) checkPrepare(facts, seen);
+    if (isOfType(seen, 'accept')) checkProposal(facts, this.#clients, seen, seen.message);
+    if (isOfType(seen, 'accepted')) checkAccepted(facts, seen, cause);
+    if (isOfType(seen, 'commit')) {
+      checkCommit(facts, seen);
+      facts.of(seen.uid).commit = seen;
+    }
+    if (isOfType(seen, 'promise')) {
+      // A leader may have stored a proposal that it has not sent yet.
+      const { campaigns } = facts.of(seen.uid);
+      for (const entry of seen.message.entries) {
+        const isOwn = facts.isWon(campaigns.get(formatId(entry.proposalId)));
+        if (isOwn) checkProposal(facts, this.#clients, seen, entry);
+      }
+      checkPromise(facts, seen, cause);
+    }
+  }
+}
+
+function isOfType<T extends Message['type']>(
+  seen: Seen,
+  type: T,
+): seen is Seen<Extract<Message, { type: T }>> {
+  return seen.message.type === type;
+}

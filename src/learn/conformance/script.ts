@@ -1,0 +1,317 @@
+/**
+ * The commands of a scripted situation. The student's server is C, and the tester plays its peers.
+ * The judge sees their turns too, so a script cannot ask for anything that correct servers would not.
+ *
+ * A script waits for what C must do, and never assumes when it does so, or with which id.
+ * A group of servers is a string such as `'AC'`.
+ */
+import { compareProposalIds, type ProposalId, type Uid } from '../../composable-paxos.ts';
+import { formatId } from '../../trace/text-providers.ts';
+import type { Packet } from '../textbook/cluster.ts';
+import { type Command, type Message, NO_OP, type Slot } from '../textbook/textbook-log.ts';
+import { quote, requestClue } from './clues.ts';
+import type { Input } from './lines.ts';
+import type { Effects } from './lockstep.ts';
+import { parseCommand } from './machine.ts';
+import { type Evidence, fail, MistakeError, type MistakeName, type Seen } from './mistakes.ts';
+import { answerAsPeer } from './peer.ts';
+import { type Campaign, type Facts, isSameId, type ServerFacts } from './rules/facts.ts';
+import type { Testbed } from './testbed.ts';
+
+export const STUDENT = 'C';
+/** The ticks for which the tester waits for anything that a server must do. */
+export const PATIENCE_TICKS = 50;
+/** A client repeats its request this often. */
+const RETRY_TICKS = 4;
+const ANSWERS = { prepare: 'promise', accept: 'accepted' } as const;
+
+export class Script {
+  readonly facts: Facts;
+  /** What the judge knows of C. */
+  readonly student: ServerFacts;
+  /** Every message that C has sent to a peer, whether or not it has arrived. */
+  readonly sent: Packet[] = [];
+  /** Every message that C has received from a peer. */
+  readonly received: Packet[] = [];
+  /** Decides whether one of C's messages arrives. At first, its own campaigns get nowhere. */
+  arrives = ({ message }: Packet): boolean => message.type !== 'prepare';
+  /** Called before each tick, for example to send a peer's heartbeat. */
+  beforeTick = async (): Promise<void> => {};
+  readonly #testbed: Testbed;
+  /** The request ids to which C has replied since it last got that request. */
+  readonly #answered = new Set<string>();
+  /** The highest id in any message of C, or to C. It may have promised that. */
+  #highestId: ProposalId | null = null;
+  /** Added to the number of each id in a script, in case C has campaigned at its very start. */
+  #idOffset = 0;
+  #suspicion: { readonly name: MistakeName; readonly symptoms: readonly MistakeName[] } | null =
+    null;
+  /** The last promise or vote that C has received since then. It may be the bait. */
+  #lastAnswer: Seen | null = null;
+
+  constructor(testbed: Testbed) {
+    this.#testbed = testbed;
+    this.facts = testbed.judge.facts;
+    this.student = this.facts.of(STUDENT);
+  }
+
+  /** Starts C, and plays a situation. Throws a `MistakeError`, under its suspected cause if it has one. */
+  async run(play: (script: Script) => Promise<void>): Promise<void> {
+    try {
+      await this.#start();
+      this.#idOffset = this.#highestId?.number ?? 0;
+      await play(this);
+    } catch (error) {
+      if (!(error instanceof MistakeError)) throw error;
+      const { mistake } = error;
+      if (mistake.uid !== STUDENT && mistake.name !== 'disagreement') {
+        throw new Error(`the tester is at fault, and not your server: ${mistake.fact}`);
+      }
+      if (!this.#suspicion?.symptoms.includes(mistake.name)) throw error;
+      const evidence = [...mistake.evidence, this.#lastAnswer];
+      fail({ ...mistake, name: this.#suspicion.name, evidence });
+    }
+  }
+
+  /** Says what the next steps are a bait for: if one of the `symptoms` shows, the cause is `name`. */
+  suspect(name: MistakeName, ...symptoms: MistakeName[]): void {
+    this.#suspicion = { name, symptoms };
+    this.#lastAnswer = null;
+  }
+
+  // The peers.
+
+  /** Lets a peer campaign with an id such as `2.A`. Only the servers `to` hear it. */
+  campaign(id: string, to: string, firstSlot: Slot = 1): Promise<void> {
+    const proposalId = this.#parseId(id);
+    return this.send(proposalId.uid, proposalId.uid + to, {
+      type: 'prepare',
+      proposalId,
+      firstSlot,
+    });
+  }
+
+  /** Lets the peer with this id propose. It votes for its proposal only if it is among `to`. */
+  propose(id: string, slot: Slot, command: Command, to: string): Promise<void> {
+    const proposalId = this.#parseId(id);
+    const message = { type: 'accept', slot, proposalId, proposalValue: command } as const;
+    const input = command === NO_OP ? undefined : ({ type: 'request', command } as const);
+    return this.send(proposalId.uid, to, message, input);
+  }
+
+  /** Lets the peer with this id announce a commit index to C. */
+  commit(id: string, commitIndex: Slot): Promise<void> {
+    const proposalId = this.#parseId(id);
+    return this.send(proposalId.uid, STUDENT, { type: 'commit', proposalId, commitIndex });
+  }
+
+  /** Lets the peer with this id send C a heartbeat, now and before each tick. */
+  follow(id: string, commitIndex: Slot): Promise<void> {
+    this.beforeTick = () => this.commit(id, commitIndex);
+    return this.beforeTick();
+  }
+
+  /** Returns an id for a peer that is above all that C has seen. */
+  nextId(uid: Uid): string {
+    return formatId({ number: (this.#highestId?.number ?? 0) + 1 - this.#idOffset, uid });
+  }
+
+  /** Lets a peer send a message, and delivers all that follows from it. */
+  send(from: Uid, to: string, message: Message, input: Input = { type: 'tick' }): Promise<void> {
+    const packets = [...to].map((uid) => ({ from, to: uid, message: { ...message } }));
+    return this.deliver(...this.#playPeer(from, input, packets));
+  }
+
+  // The student's server.
+
+  async #start(): Promise<void> {
+    await this.deliver(...this.#take(await this.#testbed.server(STUDENT).start()));
+  }
+
+  restart(): Promise<void> {
+    this.#testbed.steps.push({ crash: STUDENT });
+    return this.#start();
+  }
+
+  async tick(count = 1): Promise<void> {
+    for (let done = 0; done < count; done += 1) {
+      await this.beforeTick();
+      await this.deliver(...(await this.#give({ type: 'tick' })));
+    }
+  }
+
+  async request(command: Command): Promise<void> {
+    this.#answered.delete(parseCommand(command).id);
+    await this.deliver(...(await this.#give({ type: 'request', command })));
+  }
+
+  /** C's latest campaign. */
+  get latestCampaign(): Campaign | undefined {
+    return [...this.student.campaigns.values()].at(-1);
+  }
+
+  /** From now on, C's messages reach only these peers, and those of `lostType` reach none. */
+  connect(peers: string, lostType?: Message['type']): void {
+    this.arrives = ({ to, message }) => peers.includes(to) && message.type !== lostType;
+  }
+
+  /** Until the next `connect`, C's accepts for these commands reach at most the peers `except`. */
+  loseAccepts(commands: readonly Command[], except = ''): void {
+    const arrives = this.arrives;
+    this.arrives = (packet) => {
+      const { to, message } = packet;
+      const isLost = message.type === 'accept' && commands.includes(message.proposalValue);
+      return arrives(packet) && (!isLost || except.includes(to));
+    };
+  }
+
+  /** Whether C has made a proposal in a slot, or of a command. */
+  hasProposed(what: Slot | Command): boolean {
+    return this.sent.some(({ message }) => {
+      return message.type === 'accept' && [message.slot, message.proposalValue].includes(what);
+    });
+  }
+
+  // Waiting.
+
+  /** Ticks until `isDone`. Else fails with a sentence that `fact` completes: "In 50 ticks, C …". */
+  async until(
+    isDone: () => boolean,
+    name: MistakeName,
+    fact: string,
+    retried?: Command,
+  ): Promise<void> {
+    const first = this.#testbed.steps.length;
+    for (let ticks = 0; ticks < PATIENCE_TICKS && !isDone(); ticks += 1) {
+      if (retried !== undefined && ticks % RETRY_TICKS === RETRY_TICKS - 1)
+        await this.request(retried);
+      await this.tick();
+    }
+    if (isDone()) return;
+    const request = retried === undefined ? null : requestClue(first, STUDENT, retried);
+    const evidence = [...this.#testbed.recentMessages(STUDENT), request];
+    this.fail(name, `In ${PATIENCE_TICKS} ticks, ${STUDENT} ${fact}.`, evidence);
+  }
+
+  /** Waits for a new campaign of C, and returns it. */
+  async awaitCampaign(name: MistakeName = 'no-campaign'): Promise<Campaign> {
+    const { campaigns } = this.student;
+    const count = campaigns.size;
+    await this.until(() => campaigns.size > count, name, 'hears no leader, but begins no campaign');
+    return this.latestCampaign as Campaign;
+  }
+
+  /** Lets the other leaders fall silent, and waits until these peers have promised C. */
+  async elect(peers: string, lostType?: Message['type']): Promise<void> {
+    this.beforeTick = async () => {};
+    this.connect(peers, lostType);
+    const isElected = () => {
+      const campaign = this.latestCampaign;
+      const isCurrent = isSameId(campaign?.prepare.message.proposalId ?? null, this.#highestId);
+      return isCurrent && this.facts.isWon(campaign);
+    };
+    await this.until(isElected, 'no-campaign', 'hears no leader, but does not get elected');
+  }
+
+  /** Sends a request until C has proposed it. */
+  async submit(command: Command): Promise<void> {
+    await this.request(command);
+    const fact = `has a quorum of promises, but does not propose ${quote(command)}`;
+    await this.until(() => this.hasProposed(command), 'no-proposal', fact, command);
+  }
+
+  /** Waits until C has applied a command that takes effect. */
+  awaitApplied(command: Command, name: MistakeName = 'not-applied'): Promise<void> {
+    const slotOf = () => this.facts.checks.effects.get(command) ?? Number.POSITIVE_INFINITY;
+    const isApplied = () => (this.student.lastApplied ?? 0) >= slotOf();
+    return this.until(isApplied, name, `does not apply ${quote(command)}`);
+  }
+
+  /** Sends a request until C has replied. The judge checks the result. */
+  async ask(command: Command): Promise<void> {
+    const { id } = parseCommand(command);
+    await this.request(command);
+    const fact = `leads, but sends no reply with the id ${quote(id)}`;
+    await this.until(() => this.#answered.has(id), 'no-reply', fact, command);
+  }
+
+  fail(
+    name: MistakeName,
+    fact: string,
+    evidence: Evidence = this.#testbed.recentMessages(STUDENT),
+  ): never {
+    fail({ name, uid: STUDENT, fact, evidence });
+  }
+
+  // The network.
+
+  /** Delivers these messages, and then their answers, in the order of sending. */
+  async deliver(...packets: Packet[]): Promise<void> {
+    // This loop also visits the packets that it adds.
+    for (const packet of packets) {
+      const { from, to, message } = packet;
+      this.#testbed.lost.delete(message);
+      if (to === STUDENT) {
+        packets.push(...(await this.#deliverToStudent(packet)));
+      } else {
+        const answers = answerAsPeer(this.facts, to, message);
+        const replies = answers.map((answer) => ({ from: to, to: from, message: answer }));
+        packets.push(...this.#playPeer(to, { type: 'message', from, message }, replies));
+      }
+    }
+  }
+
+  /** Fails unless C says yes to a prepare or an accept that it has no reason to refuse. */
+  async #deliverToStudent(packet: Packet): Promise<Packet[]> {
+    const { from, message } = packet;
+    const { type, proposalId } = message;
+    const isValid = compareProposalIds(proposalId, this.#highestId) >= 0;
+    const [step, sentCount] = [this.#testbed.steps.length, this.sent.length];
+    const { promise } = this.student;
+    this.received.push(packet);
+    if (type === 'promise' || type === 'accepted') {
+      this.#lastAnswer = { step, uid: STUDENT, arrow: '←', peer: from, message };
+    }
+    this.#noteIds(message);
+    const packets = await this.#give({ type: 'message', from, message });
+    if (!isValid || (type !== 'prepare' && type !== 'accept')) return packets;
+    const isYes = (answer: Packet) => answer.to === from && answer.message.type === ANSWERS[type];
+    if (this.sent.slice(sentCount).some(isYes)) return packets;
+    const fact = `${STUDENT} sends ${from} no ${ANSWERS[type]}, although it has seen no id above ${formatId(proposalId)}.`;
+    this.fail('no-answer', fact, [promise, ...this.#testbed.messagesIn(step, STUDENT)]);
+  }
+
+  /** Gives C an input, and returns those of its messages that arrive. */
+  async #give(input: Input): Promise<Packet[]> {
+    return this.#take(await this.#testbed.server(STUDENT).handle(input));
+  }
+
+  #take({ send, replies }: Effects): Packet[] {
+    const packets = send.map((packet) => ({ from: STUDENT, ...packet }));
+    for (const { message } of packets) this.#noteIds(message);
+    for (const { id } of replies) this.#answered.add(id);
+    this.sent.push(...packets);
+    const arriving = packets.filter(this.arrives);
+    for (const packet of packets)
+      if (!arriving.includes(packet)) this.#testbed.lost.add(packet.message);
+    return arriving;
+  }
+
+  #playPeer(uid: Uid, input: Input, packets: Packet[]): Packet[] {
+    const output = { send: packets, applied: [], replies: [] };
+    this.#testbed.addTurn({ uid, input, output, lines: [] });
+    return packets;
+  }
+
+  #noteIds(message: Message): void {
+    // What C itself says of its promise counts only if a campaign confirms it.
+    const isTold = message.type === 'nack' && message.proposalId.uid === STUDENT;
+    const id = isTold ? message.promisedProposalId : message.proposalId;
+    if (compareProposalIds(id, this.#highestId) > 0) this.#highestId = id;
+  }
+
+  #parseId(text: string): ProposalId {
+    const [number, uid = ''] = text.split('.');
+    return { number: this.#idOffset + Number(number), uid };
+  }
+}

@@ -1,0 +1,212 @@
+/** Stages 4 to 7: C campaigns, leads, and takes over the logs of its peers. */
+import { compareProposalIds } from '../../../composable-paxos.ts';
+import { formatId } from '../../../trace/text-providers.ts';
+import { NO_OP, type Slot } from '../../textbook/textbook-log.ts';
+import type { MistakeName } from '../mistakes.ts';
+import type { Campaign } from '../rules/facts.ts';
+import { PATIENCE_TICKS, type Script, STUDENT } from '../script.ts';
+import { FIG, LIME, PEAR, PLUM, withFive, withThree } from './situation.ts';
+
+/** Enough for a server that acts on a tick, and not on the message itself. */
+export const A_FEW_TICKS = 3;
+
+/** Returns C's first campaign. A server may begin it at its very start. */
+export async function firstCampaign(script: Script): Promise<Campaign> {
+  return script.latestCampaign ?? script.awaitCampaign();
+}
+
+/** Lets twice the tester's patience pass, and fails if C begins a campaign. */
+export async function expectNoCampaign(script: Script, why: string): Promise<void> {
+  const before = script.latestCampaign;
+  for (let ticks = 0; ticks < 2 * PATIENCE_TICKS; ticks += 1) {
+    await script.tick();
+    if (script.latestCampaign === before) continue;
+    script.fail('needless-campaign', `${STUDENT} begins a campaign, although ${why}.`);
+  }
+}
+
+/** Waits until C has proposed in each of these slots. */
+async function awaitProposals(script: Script, name: MistakeName, ...slots: Slot[]): Promise<void> {
+  for (const slot of slots) {
+    const fact = `has a quorum of promises, but proposes nothing in slot ${slot}`;
+    await script.until(() => script.hasProposed(slot), name, fact);
+  }
+}
+
+/** Delivers once more all that C has received of this type. */
+export function repeatAll(script: Script, type: 'promise' | 'accepted'): Promise<void> {
+  return script.deliver(...script.received.filter(({ message }) => message.type === type));
+}
+
+export const CAMPAIGNS = [
+  withThree('No server leads, and the first prepares are lost', async (script) => {
+    await firstCampaign(script);
+    for (const peer of 'AB') {
+      const count = script.sent.length;
+      const hasAsked = () =>
+        script.sent
+          .slice(count)
+          .some(({ to, message }) => to === peer && message.type === 'prepare');
+      await script.until(
+        hasAsked,
+        'gives-up',
+        `gets no promise, but sends ${peer} no further prepare`,
+      );
+    }
+  }),
+  withThree('A campaigns with a high id, and dies', async (script) => {
+    await script.campaign('41.A', 'BC');
+    const { promise, promisedId } = script.student;
+    const { prepare } = await script.awaitCampaign();
+    if (compareProposalIds(prepare.message.proposalId, promisedId) > 0) return;
+    const fact = `${STUDENT} campaigns with ${formatId(prepare.message.proposalId)}, below its promise.`;
+    script.fail('low-id', fact, [promise, prepare]);
+  }),
+  withThree('C campaigns, and restarts', async (script) => {
+    await firstCampaign(script);
+    await script.restart();
+    await script.awaitCampaign();
+  }),
+  withThree('C has an entry that is not chosen, and campaigns', async (script) => {
+    await script.campaign('2.A', 'BC');
+    await script.propose('2.A', 1, PLUM, 'C');
+    await script.awaitCampaign();
+  }),
+];
+
+export const STABLE_LEADER = [
+  withThree('C leads, and gets three commands, one after the other', async (script) => {
+    await script.elect('AB');
+    const campaign = script.latestCampaign;
+    for (const command of [PLUM, PEAR, FIG]) {
+      await script.submit(command);
+      await script.awaitApplied(command);
+    }
+    if (script.latestCampaign !== campaign) {
+      script.fail('needless-campaign', `${STUDENT} begins a campaign, although it leads.`);
+    }
+    await expectNoCampaign(script, 'it leads');
+  }),
+  withFive('Only A hears C, and its promise arrives twice', async (script) => {
+    script.connect('A');
+    const hasPromise = () => script.latestCampaign?.promises.size === 1;
+    await script.until(hasPromise, 'no-campaign', 'hears no leader, but sends A no prepare');
+    await script.request(PLUM);
+    script.suspect('counts-twice', 'no-quorum');
+    await repeatAll(script, 'promise');
+    await script.request(PLUM);
+    await script.tick(A_FEW_TICKS);
+  }),
+  withFive('Only A hears the leader C, and its vote arrives twice', async (script) => {
+    await script.elect('ABDE');
+    script.loseAccepts([PLUM], 'A');
+    await script.submit(PLUM);
+    script.suspect('counts-twice', 'not-chosen', 'commit-too-high');
+    await repeatAll(script, 'accepted');
+    await script.tick(A_FEW_TICKS);
+  }),
+  withThree('C gets three commands at once, and the first accepts are lost', async (script) => {
+    await script.elect('AB');
+    script.loseAccepts([PLUM, PEAR, FIG]);
+    await script.submit(PLUM);
+    for (const command of [PEAR, FIG]) await script.request(command);
+    await script.tick(A_FEW_TICKS);
+    script.connect('AB');
+    await script.awaitApplied(PLUM, 'no-resend');
+  }),
+  withThree('B is down, so C needs its own promise and its own vote', async (script) => {
+    await script.campaign('2.B', 'C');
+    await script.elect('A');
+    script.suspect('forgets-itself', 'no-proposal', 'not-applied');
+    await script.submit(PLUM);
+    await script.awaitApplied(PLUM);
+    script.suspect('own-acceptor', 'broken-promise', 'incomplete-report', 'not-saved');
+    await script.propose('2.B', 2, PEAR, 'C');
+    script.connect('AB', 'prepare');
+    await script.restart();
+    await script.campaign(script.nextId('B'), 'C');
+  }),
+];
+
+export const TAKEOVERS = [
+  withThree('A has proposed in two slots, and C takes over with B', async (script) => {
+    await script.campaign('2.A', 'BC');
+    await script.propose('2.A', 1, PLUM, 'AB');
+    await script.propose('2.A', 2, PEAR, 'AB');
+    await script.elect('B');
+    await awaitProposals(script, 'unfinished-slot', 1, 2);
+    await script.submit(FIG);
+  }),
+  withThree('Only A and C have voted in slot 1, and C takes over with B', async (script) => {
+    await script.campaign('2.A', 'BC');
+    await script.propose('2.A', 1, PLUM, 'AC');
+    script.suspect('ignores-own-entries', 'not-adopted', 'unfinished-slot');
+    await script.elect('B');
+    await awaitProposals(script, 'unfinished-slot', 1);
+    await script.submit(FIG);
+  }),
+  withThree('A and C hold different values in two slots', async (script) => {
+    await script.campaign('9.A', 'BC');
+    await script.propose('9.A', 1, PLUM, 'C');
+    await script.campaign('10.B', 'A');
+    await script.propose('10.B', 1, PEAR, 'AB');
+    await script.propose('10.B', 2, FIG, 'A');
+    await script.campaign('11.B', 'C');
+    await script.propose('11.B', 2, LIME, 'BC');
+    await script.elect('A');
+    await awaitProposals(script, 'unfinished-slot', 1, 2);
+  }),
+  withFive('C takes over with D and E, and most of them hold an older value', async (script) => {
+    await script.campaign('9.A', 'BCDE');
+    await script.propose('9.A', 1, PLUM, 'CD');
+    await script.propose('9.A', 2, FIG, 'C');
+    await script.campaign('10.B', 'AE');
+    await script.propose('10.B', 1, PEAR, 'ABE');
+    await script.propose('10.B', 2, LIME, 'ABD');
+    await script.campaign('10.B', 'C');
+    await script.elect('DE');
+    await awaitProposals(script, 'unfinished-slot', 1, 2);
+  }),
+  withThree('A promise with a higher report arrives after the takeover', async (script) => {
+    await script.campaign('2.A', 'BC');
+    await script.propose('2.A', 1, PLUM, 'A');
+    await script.campaign('3.B', 'C');
+    await script.propose('3.B', 1, PEAR, 'B');
+    await script.elect('A', 'accept');
+    await awaitProposals(script, 'unfinished-slot', 1);
+    const { prepare } = await firstCampaign(script);
+    await script.deliver({ from: STUDENT, to: 'B', message: prepare.message });
+    await script.tick(A_FEW_TICKS);
+  }),
+];
+
+export const GAPS = [
+  withThree('B reports only slots 2 and 5', async (script) => {
+    await script.campaign('2.A', 'BC');
+    await script.propose('2.A', 1, PLUM, 'A');
+    await script.propose('2.A', 2, PEAR, 'AB');
+    await script.propose('2.A', 5, FIG, 'AB');
+    await script.elect('B');
+    await awaitProposals(script, 'unfilled-gap', 1, 3, 4);
+    await awaitProposals(script, 'unfinished-slot', 2, 5);
+    await script.submit(LIME);
+    await script.awaitApplied(LIME);
+  }),
+  withThree('Only C itself has an entry, in slot 3', async (script) => {
+    await script.campaign('2.A', 'BC');
+    await script.propose('2.A', 3, PLUM, 'AC');
+    await script.elect('B');
+    await awaitProposals(script, 'unfilled-gap', 1, 2);
+    await script.awaitApplied(PLUM);
+  }),
+  withThree('A no-op is chosen in slot 1, where C holds an older command', async (script) => {
+    await script.campaign('2.A', 'BC');
+    await script.propose('2.A', 1, PLUM, 'C');
+    await script.propose('2.A', 2, PEAR, 'AB');
+    await script.campaign('3.B', 'A');
+    await script.propose('3.B', 1, NO_OP, 'AB');
+    await script.campaign('3.B', 'C');
+    await script.elect('A');
+    await script.awaitApplied(PEAR);
+  }),
+];

@@ -1,0 +1,29 @@
+/** A stage is a list of situations. Each begins with empty disks. */
+import type { RunPlan } from '../../textbook/run-plan.ts';
+import type { Script } from '../script.ts';
+
+/** The tester plays the peers of one server. */
+export interface Scripted {
+  readonly title: string;
+  readonly serverCount: number;
+  play(script: Script): Promise<void>;
+}
+
+/** Every server is the student's. */
+export interface Planned {
+  readonly title: string;
+  readonly serverCount: number;
+  readonly plan: RunPlan;
+}
+
+export type Situation = Scripted | Planned;
+
+export const [PLUM, PEAR, FIG, LIME] = ['c1-1 plum', 'c2-1 pear', 'c3-1 fig', 'c4-1 lime'];
+
+export function withThree(title: string, play: Scripted['play']): Scripted {
+  return { title, serverCount: 3, play };
+}
+
+export function withFive(title: string, play: Scripted['play']): Scripted {
+  return { title, serverCount: 5, play };
+}

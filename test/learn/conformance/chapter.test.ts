@@ -1,0 +1,96 @@
+/** "Build it" agrees with the tester. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseOutput } from '../../../src/learn/conformance/lines.ts';
+import { MISTAKES } from '../../../src/learn/conformance/mistakes.ts';
+import { createModelSolution } from '../../../src/learn/conformance/model-server.ts';
+import { PATIENCE_TICKS } from '../../../src/learn/conformance/script.ts';
+import { RANDOM_RUN_COUNT, RECOVERY_TICKS } from '../../../src/learn/conformance/stages/cluster.ts';
+import { MAX_HEARTBEAT_TICKS } from '../../../src/learn/conformance/stages/learner.ts';
+import { DEFAULT_SEED, STAGES } from '../../../src/learn/conformance/stages.ts';
+import { messageSchemas } from '../../../src/learn/textbook/log-schemas.ts';
+import { formatSuccess } from '../../../src/programs/conform/report.ts';
+import { parseListingCommands, parseListings, readBookFile } from '../../support/book.ts';
+import { PROJECT } from '../../support/project.ts';
+
+const CHAPTER = 'src/docs/tutorial/build-it.adoc';
+const UIDS = ['A', 'B', 'C'];
+
+function linesOf(title: string): string[] {
+  const listing = parseListings(CHAPTER).find((one) => one.title === title);
+  return (listing ?? assert.fail(`there is no listing "${title}"`)).text.split('\n');
+}
+
+test('the chapter has every message, with exactly the fields that the tester keeps', () => {
+  const send = linesOf('Messages').map((line) => ({ to: 'A', message: JSON.parse(line) }));
+  assert.deepEqual(parseOutput(JSON.stringify({ send }), UIDS).output.send, send);
+  assert.deepEqual(
+    send.map(({ message }) => message.type),
+    Object.keys(messageSchemas(1)),
+  );
+});
+
+test('the model solution takes the chapter’s inputs, and the tester its output', () => {
+  const answer = createModelSolution();
+  const answers = linesOf('Inputs').map(
+    (line) => parseOutput(answer(line), UIDS).output.send.length,
+  );
+  assert.deepEqual(answers, [0, 0, 1, 0]);
+  const [line = ''] = linesOf('An output');
+  const { output, save } = parseOutput(line, UIDS);
+  assert.deepEqual({ save, ...output }, JSON.parse(line));
+});
+
+test('the chapter has the title of every stage, and the limits of the tester', () => {
+  const expected = [
+    ...STAGES.map(({ number, title }) => `| ${number}. ${title} |`),
+    `every ${MAX_HEARTBEAT_TICKS} ticks`,
+    `Within ${PATIENCE_TICKS} ticks`,
+    `Within ${RECOVERY_TICKS} ticks`,
+    `In ${RANDOM_RUN_COUNT} runs`,
+  ];
+  assert.deepEqual(
+    expected.filter((text) => !readBookFile(CHAPTER).includes(text)),
+    [],
+  );
+});
+
+test('every mistake links to an anchor in the book', () => {
+  const broken = Object.values(MISTAKES).filter(({ section }) => {
+    const [page, anchor] = section.split('#');
+    return !readBookFile(`src/docs/tutorial/${page}`).includes(`[#${anchor}]`);
+  });
+  assert.deepEqual(broken, []);
+});
+
+test('after the last stage, the tester prints the last commands of the chapter', () => {
+  const shown = parseListings(CHAPTER)
+    .slice(-2)
+    .flatMap(({ text }) => parseListingCommands(text));
+  const invocation = { serverArgv: ['python3', 'my_server.py'], directory: PROJECT };
+  const lines = formatSuccess(STAGES, DEFAULT_SEED, invocation).map((line) => line.trim());
+  assert.deepEqual(lines.slice(-shown.length), shown);
+  assert.ok(STAGES.length + lines.length < 24, 'all of it fits on a screen');
+});
+
+test('a line may list messages, entries and replies in any order, and write null for no list', () => {
+  const proposalId = { number: 1, uid: 'A' };
+  const entries = [1, 2].map((slot) => ({ slot, proposalId, proposalValue: 'no-op' }));
+  const lineOf = (order: <T>(list: T[]) => T[], applied: null | []) => {
+    const accepts = entries.map((entry) => ({ type: 'accept', ...entry }));
+    const messages = [{ type: 'promise', proposalId, entries: order(entries) }, ...accepts];
+    const send = order(UIDS.flatMap((to) => messages.map((message) => ({ to, message }))));
+    const replies = order(['c1-1', 'c2-1'].map((id) => ({ id, result: '' })));
+    return JSON.stringify({ send, applied, replies });
+  };
+  assert.deepEqual(
+    parseOutput(
+      lineOf((list) => list.toReversed(), null),
+      UIDS,
+    ),
+    parseOutput(
+      lineOf((list) => list, []),
+      UIDS,
+    ),
+  );
+});

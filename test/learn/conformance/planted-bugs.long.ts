@@ -1,0 +1,103 @@
+/** Each planted bug fails at the stage that teaches its rule, under the right name, on one screen. */
+import assert from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { createModelSolution } from '../../../src/learn/conformance/model-server.ts';
+import { record } from '../../../src/learn/conformance/replay/recording.ts';
+import { Replay } from '../../../src/learn/conformance/replay/replay.ts';
+import { listRandomRuns } from '../../../src/learn/conformance/stages/cluster.ts';
+import { STAGES } from '../../../src/learn/conformance/stages.ts';
+import { Tester } from '../../../src/learn/conformance/tester.ts';
+import { RULE_NAMES, RULES } from '../../../src/learn/textbook/live/rules.ts';
+import { formatFailure } from '../../../src/programs/conform/report.ts';
+import { PROJECT } from '../../support/project.ts';
+import { onlyWeeklyUnless, weeklyTest } from '../../support/seeds.ts';
+import { assertFitsTerminal } from '../../support/terminal-width.ts';
+import { loadBroken } from '../textbook/load-broken.ts';
+import { type Expected, PLANTED_BUGS, REMOVED_RULES } from './planted-bugs.ts';
+import { type CreateProgram, findFailure, launchOf, plainServer } from './servers.ts';
+
+const INVOCATION = { serverArgv: ['python3', 'my_server.py'], directory: PROJECT };
+const LONG_STDERR = Array.from({ length: 99 }, (_, index) => `${index} words `.repeat(20)).join(
+  '\n',
+);
+
+async function assertVerdict(program: CreateProgram, expected: Expected, stages = STAGES) {
+  const { stage, verdict } = (await findFailure(program, stages)) ?? assert.fail('it passes');
+  const rows = formatFailure(stage, { ...verdict, stderr: LONG_STDERR }, INVOCATION, 'replay.html');
+  assert.deepEqual([stage.number, verdict.name], expected, rows.join('\n'));
+  assert.ok(stage.number > 10 || verdict.uid === 'C', 'a peer of the tester is at fault');
+  assert.ok(rows.length < 24, rows.join('\n'));
+  assertFitsTerminal(rows.join('\n'));
+
+  const recording = record('', verdict);
+  const replay = new Replay(JSON.parse(JSON.stringify(recording)));
+  replay.advanceTo(recording.moments.length - 1);
+  assert.equal(recording.moments.at(-1)?.index, verdict.steps.length - 1);
+  assert.equal(replay.drawGrid(5).rows.length, verdict.uids.length + 1);
+}
+
+function withBug(title: string): CreateProgram {
+  const [, , ...edits] = PLANTED_BUGS[title] ?? assert.fail(title);
+  return plainServer(...edits);
+}
+
+suite('The tester names the mistake of', () => {
+  for (const rule of RULE_NAMES) {
+    test(`the model solution without the rule "${RULES[rule].title}"`, async () => {
+      const Broken = await loadBroken(RULES[rule].edit);
+      await assertVerdict(() => createModelSolution(Broken), REMOVED_RULES[rule]);
+    });
+  }
+
+  const isQuick = ([, [stage]]: [string, readonly [number, ...unknown[]]]) => stage <= 10;
+  for (const [title, [stage, name]] of onlyWeeklyUnless(Object.entries(PLANTED_BUGS), isQuick)) {
+    test(`a server that ${title}`, () => assertVerdict(withBug(title), [stage, name]));
+  }
+});
+
+suite('When a cluster gets stuck, the tester names the part that fails in', () => {
+  const cases = [
+    ['waits for a real clock', 11, 'no-leader'],
+    ['never replies', 11, 'no-reply'],
+    ['ignores requests', 11, 'stuck-slot'],
+    ['never says that it is behind', 12, 'no-catch-up'],
+    ['forgets the slots before its takeover', 12, 'ignores-behind'],
+  ] as const;
+  for (const [title, stage, name] of onlyWeeklyUnless(
+    cases,
+    ([, , name]) => name === 'no-leader',
+  )) {
+    test(`a server that ${title}`, () =>
+      assertVerdict(withBug(title), [stage, name], STAGES.slice(10)));
+  }
+});
+
+test('a random run is shortened while its mistake stays, and its own seed repeats it', async () => {
+  const launch = launchOf(withBug('counts a vote twice'));
+  const lengths: number[] = [];
+  const launchShown = (uid: string) => {
+    const program = launch(uid);
+    const exchange = (line: string) => {
+      lengths.push((lengths.pop() ?? 0) + 1);
+      return program.exchange(line);
+    };
+    return { ...program, exchange };
+  };
+  const tester = new Tester({ seed: 1, launch, launchShown, onSituation: () => lengths.push(0) });
+  const verdict = (await tester.run(listRandomRuns(1))) ?? assert.fail('it passes');
+  const [long = 0, short = 0] = lengths.slice(-2);
+  assert.equal(verdict.name, 'not-chosen');
+  assert.ok(short < long, `${short} turns instead of ${long}`);
+  assert.deepEqual(await tester.run(listRandomRuns(verdict.seed, 1)), verdict);
+});
+
+weeklyTest(
+  'a server that saves nothing passes the stages that the page for teachers lists',
+  async () => {
+    const program = plainServer(['return this.output;', 'this.output.save = null; $&']);
+    const passed = [];
+    for (const stage of STAGES)
+      if ((await findFailure(program, [stage])) === null) passed.push(stage.number);
+    assert.deepEqual(passed, [1, 2, 6, 7, 8, 9, 11]);
+  },
+);

@@ -1,0 +1,284 @@
+/** Bugs in the plain server and in the model solution, each with the verdict that it should get. */
+import type { MistakeName } from '../../../src/learn/conformance/mistakes.ts';
+import type { RuleName } from '../../../src/learn/textbook/live/rules.ts';
+import type { Edit } from '../../support/sources.ts';
+
+/** The first stage that fails, and the mistake that it names. */
+export type Expected = readonly [stage: number, name: MistakeName];
+
+/** The edits of "Remove a rule", in the model solution. */
+export const REMOVED_RULES: Readonly<Record<RuleName, Expected>> = {
+  'one-promise': [1, 'promise-per-slot'],
+  adopt: [6, 'not-adopted'],
+  'highest-id': [6, 'not-highest'],
+  'no-op': [7, 'unfilled-gap'],
+  'slot-order': [8, 'out-of-order'],
+  'own-entries': [8, 'leftover'],
+  'step-down': [9, 'step-down'],
+};
+
+const COMPARE = /a\.number - b\.number \|\| .*;/;
+const IS_STALE = 'compare(proposalId, this.promised) < 0';
+const SAVE_ENTRY = /this\.output\.save\[.*/;
+const IS_HIGHER = 'compare(entry.proposalId, other.proposalId) > 0';
+const IS_RETRY = ' || id in this.results) return;';
+const PROPOSE = 'this.propose(this.nextSlot++, command);';
+
+export const PLANTED_BUGS: Readonly<Record<string, readonly [...Expected, ...Edit[]]>> = {
+  'never refuses': [1, 'broken-promise', [IS_STALE, 'false']],
+  'refuses a repeated prepare': [
+    1,
+    'refuses-equal-id',
+    [IS_STALE, "compare(proposalId, this.promised) < (type === 'prepare' ? 1 : 0)"],
+  ],
+  'answers no accept': [1, 'no-answer', ["this.send(from, { type: 'accepted', ...entry });", '']],
+  'votes in the wrong slot': [1, 'wrong-answer', ["'accepted', ...entry", '$&, slot: slot + 1']],
+  'compares ids as text': [
+    1,
+    'ids-as-text',
+    [COMPARE, "(a.number + '.' + a.uid).localeCompare(b.number + '.' + b.uid);"],
+  ],
+  'compares only the numbers': [1, 'id-order', [COMPARE, 'a.number - b.number;']],
+  'does not promise on an accept': [
+    1,
+    'accept-raises-promise',
+    ['this.promise(proposalId);', "if (type !== 'accept') $&"],
+  ],
+  'misspells a field': [
+    1,
+    'invalid-field',
+    ["'promise', proposalId,", "'promise', proposalID: proposalId,"],
+  ],
+  'keeps its promise in a global': [
+    1,
+    'kept-memory',
+    ['class Server', 'let last;\n$&'],
+    ['disk.promised ??', '$& last ??'],
+    ['this.promised = id', 'last = $&'],
+  ],
+  'reports nothing': [2, 'incomplete-report', ['slot >= firstSlot', 'false']],
+  'reports from the slot after firstSlot': [
+    2,
+    'incomplete-report',
+    ['slot >= firstSlot', 'slot > firstSlot'],
+  ],
+  'reports entries under the new id': [
+    2,
+    'false-report',
+    ['slot >= firstSlot)', '$&.map((entry) => ({ ...entry, proposalId }))'],
+  ],
+  'keeps the first entry of a slot': [
+    2,
+    'keeps-old-entry',
+    ['this.entries.set(slot, entry);', 'if (!this.entries.has(slot)) $&'],
+  ],
+  'stores an accept that it refuses': [
+    2,
+    'false-report',
+    ['const isStale', "if (type === 'accept') this.entries.set(message.slot, message); $&"],
+  ],
+  'does not save its promise': [3, 'not-saved', ['this.output.save.promised = id;', '']],
+  'does not save its votes': [3, 'not-saved', [SAVE_ENTRY, '']],
+  'saves each vote over the last': [
+    3,
+    'not-saved',
+    [SAVE_ENTRY, 'this.output.save.entry = entry;'],
+  ],
+  'does not load its promise': [3, 'not-loaded', ['disk.promised ?? ', '']],
+  'does not load its votes': [3, 'not-loaded', [/for \(const key in disk.*/, '']],
+  'saves a promise only for a prepare': [
+    3,
+    'accept-raises-promise',
+    ['this.output.save.promised = id;', ''],
+    ['const entries =', 'this.output.save.promised = proposalId; $&'],
+  ],
+  'waits for a real clock': [
+    4,
+    'no-campaign',
+    ['this.ticksLeft <= 0', 'Date.now() > this.startMs + 3e6'],
+    ['tickCount = 0;', '$& startMs = Date.now();'],
+  ],
+  'draws its own random numbers': [
+    4,
+    'not-repeatable',
+    ['class Server', 'globalThis.drawn ??= 0;\n$&'],
+    ['Math.floor(this.random * 8)', '(globalThis.drawn++ % 7)'],
+  ],
+  'campaigns only once': [4, 'gives-up', ['this.ticksLeft <= 0', '$& && this.id === null']],
+  'counts its ids by itself': [
+    4,
+    'low-id',
+    ['this.promised.number + 1', '(this.count = (this.count ?? 0) + 1)'],
+  ],
+  'campaigns under the uid of its promise': [
+    4,
+    'foreign-id',
+    ['uid: this.uid }', 'uid: this.promised.uid || this.uid }'],
+  ],
+  'does not save its own id': [
+    4,
+    'reused-id',
+    ['this.output.save.promised = id;', 'if (id.uid !== this.uid) $&'],
+  ],
+  'asks only about slots after its entries': [
+    4,
+    'first-slot',
+    ['firstSlot: this.commitIndex + 1', 'firstSlot: Math.max(0, ...this.entries.keys()) + 1'],
+  ],
+  'takes two servers for a quorum': [5, 'no-quorum', ['Math.floor(servers.length / 2) + 1', '2']],
+  'counts a promise twice': [
+    5,
+    'counts-twice',
+    ['this.promises.set(from,', 'this.promises.set(this.promises.size,'],
+  ],
+  'counts a vote twice': [5, 'counts-twice', ['new Set(voters).size', 'voters.length']],
+  'counts a promise for an old id': [
+    9,
+    'counts-old-answer',
+    ["'promise' && isMine", "'promise' && this.id"],
+  ],
+  'applies on its own vote': [5, 'not-chosen', ['new Set(voters).size >= this.quorum', 'true']],
+  'sends nothing to itself, and does not count itself': [
+    5,
+    'forgets-itself',
+    ['this.output.send.push', 'if (to !== this.uid) $&'],
+  ],
+  'counts its own vote without storing it': [
+    5,
+    'own-acceptor',
+    [SAVE_ENTRY, 'if (from !== this.uid) $&'],
+  ],
+  'proposes every command in one slot': [5, 'two-values', ['this.nextSlot++', 'this.nextSlot']],
+  'proposes a command without its id': [
+    5,
+    'invented',
+    [PROPOSE, "this.propose(this.nextSlot++, command.split(' ')[1]);"],
+  ],
+  'ignores requests': [5, 'no-proposal', [PROPOSE, '']],
+  'lists nothing as applied': [
+    5,
+    'not-applied',
+    ['this.output.applied.push({ slot, command });', ''],
+  ],
+  'never repeats an accept': [
+    5,
+    'no-resend',
+    ['if (!this.chosen.has(slot)) this.sendAccept(slot, this.servers);', ''],
+  ],
+  'campaigns while it leads': [
+    5,
+    'needless-campaign',
+    ['this.isLeading) this.heartbeat', 'this.isLeading && this.tickCount % 40) this.heartbeat'],
+    ['this.ticksLeft <= 0', '$& || this.isLeading'],
+    ['this.promises = new Map();', '$& this.isLeading = false;'],
+  ],
+  'does not finish reported slots': [6, 'unfinished-slot', [/this\.propose\(slot, best.*/, '']],
+  'overlooks its own entries': [
+    6,
+    'ignores-own-entries',
+    [
+      'this.promises.set(from, entries)',
+      'this.promises.set(from, from === this.uid ? [] : entries)',
+    ],
+  ],
+  'adopts the last report': [6, 'not-highest', [IS_HIGHER, 'true']],
+  'takes over again at a late promise': [
+    6,
+    'two-values',
+    ['if (this.isLeading) return;', 'if (this.isLeading && !entries.length) return;'],
+  ],
+  'proposes a reported value under its old id': [
+    6,
+    'foreign-id',
+    [
+      'slot, proposalId: this.id,',
+      'slot, proposalId: this.promises.get("B")?.[0]?.proposalId ?? this.id,',
+    ],
+  ],
+  'misspells the no-op': [7, 'invented', ["?? 'no-op'", "?? 'noop'"]],
+  'prefers a command to a no-op': [
+    7,
+    'not-highest',
+    [IS_HIGHER, "$& && entry.proposalValue !== 'no-op'"],
+  ],
+  'announces the last chosen slot': [
+    8,
+    'commit-too-high',
+    ['commitIndex: this.commitIndex }', 'commitIndex: Math.max(0, ...this.chosen.keys()) }'],
+  ],
+  'sends no heartbeat': [8, 'no-heartbeat', [/this\.broadcast\(\{ type: 'commit'.*/, '']],
+  'learns one slot more than a commit covers': [
+    8,
+    'not-chosen',
+    ['slot <= commitIndex;', 'slot <= commitIndex + (from === this.uid ? 0 : 1);'],
+  ],
+  'ignores heartbeats for its timer': [
+    8,
+    'needless-campaign',
+    [/this\.promise\(proposalId\);\s+/, "$& if (type !== 'commit') "],
+  ],
+  'never says that it is behind': [8, 'no-catch-up', ['firstSlot <= commitIndex', 'false']],
+  'forgets the slots before its takeover': [
+    8,
+    'ignores-behind',
+    ['new Map(this.chosen)', 'new Map()'],
+  ],
+  'keeps the votes of its last campaign': [9, 'counts-old-answer', ['this.votes = new Map();', '']],
+  'counts a vote for an old id': [
+    9,
+    'counts-old-answer',
+    ["'accepted' && isMine", "'accepted' && this.isLeading"],
+  ],
+  'steps down only on a nack': [
+    9,
+    'step-down',
+    [/if \(this\.id !== null && compare\(id.*/, ''],
+    ["if (type === 'nack')", '$& this.stepDown(); $&'],
+  ],
+  'never replies': [10, 'no-reply', [/this\.output\.replies\.push.*/, '']],
+  'replies only once': [10, 'no-reply', ['return this.reply(id)', 'return']],
+  'replies when it proposes': [
+    10,
+    'early-reply',
+    [
+      PROPOSE,
+      "$& if (command.includes(' put ')) this.output.replies.push({ id, result: command.split(' ')[3] });",
+    ],
+  ],
+  'splits the text at spaces': [10, 'wrong-result', ["'') + words.join(' ')", "'') + words[0]"]],
+  'executes a retry again': [10, 'executed-twice', [IS_RETRY, ') return;']],
+  'remembers only a client’s last request': [
+    10,
+    'late-duplicate',
+    [
+      'this.results[id] =',
+      "for (const old in this.results) if (old.split('-')[0] === id.split('-')[0]) delete this.results[old]; $&",
+    ],
+  ],
+  'reads from its memory': [
+    10,
+    'stale-read',
+    [
+      PROPOSE,
+      "const [, operation, key] = command.split(' '); if (operation === 'get') this.output.replies.push({ id, result: this.data[key] ?? '' }); else $&",
+    ],
+  ],
+  'never proposes a command twice, even if it has lost': [
+    10,
+    'no-reply',
+    ['[...this.values.values()].includes(command)', '(this.proposed ??= new Set()).has(id)'],
+    [PROPOSE, 'this.proposed.add(id); $&'],
+  ],
+  'never sends a nack, and lets a former leader restart its timer': [
+    11,
+    'stuck-slot',
+    ['this.refuse(from, proposalId)', 'this.resetTimer()'],
+  ],
+  'takes every server for C': [11, 'foreign-id', ['uid: this.uid }', "uid: 'C' }"]],
+  'saves no vote that replaces one from before a restart': [
+    12,
+    'not-loaded',
+    ['this.uid = uid;', '$& this.disk = disk;'],
+    [SAVE_ENTRY, "if (slot < 3 || !this.disk['slot ' + slot]) $&"],
+  ],
+};

@@ -1,0 +1,105 @@
+/** Correct servers, as edits of the plain one. Each does something that the tester must allow. */
+import type { Edit } from '../../support/sources.ts';
+
+const PUSH = 'this.output.send.push({ to, message });';
+const TIMEOUT = '8 + Math.floor(this.random * 8)';
+const PROPOSE = 'this.propose(this.nextSlot++, command);';
+
+/** Handles its own messages in place, so that no line shows its own promise or its own vote. */
+const SILENT: Edit = [PUSH, 'if (to === this.uid) this.onMessage(to, message); else $&'];
+
+export const STYLES: Readonly<Record<string, readonly Edit[]>> = {
+  'is plain': [],
+  'never sends a nack, and ignores those of others': [
+    [/this\.send\(to, \{ type: 'nack'.*/, ''],
+    [/if \(type === 'nack'\).*/, ''],
+  ],
+  'sends nothing to itself': [SILENT],
+  'has a window of 1': [
+    ['if (proposalValue === undefined', '$& || slot > this.commitIndex + 1'],
+    [
+      'this.apply(++this.commitIndex);',
+      '$& if (this.isLeading) this.sendAccept(this.commitIndex + 1, this.servers);',
+    ],
+    ['if (!this.chosen.has(slot)) this.sendAccept', 'this.sendAccept'],
+  ],
+  'votes for its own proposal only once a peer has': [
+    SILENT,
+    ['for (const to of receivers)', '$& if (to !== this.uid)'],
+    [
+      'const voters =',
+      'if (from !== this.uid && slot > this.commitIndex) this.onAccept(this.uid, { slot, proposalId: this.id, proposalValue: this.values.get(slot) }); $&',
+    ],
+  ],
+  'is as slow as the chapter allows': [
+    [TIMEOUT, '40 + Math.floor(this.random * 10)'],
+    [
+      'if (this.isLeading) this.heartbeat();',
+      'if (this.isLeading) { if (this.tickCount % 5 === 0) this.heartbeat(); }',
+    ],
+  ],
+  'campaigns at its start, with numbers that leap, and begins with a no-op': [
+    ["'start') this.resetTimer()", "'start') this.campaign()"],
+    ['this.promised.number + 1', '$& + Math.floor(this.random * 50)'],
+    ['...best.keys()) + 1', '...best.keys()) + 2'],
+  ],
+  'takes no command until a no-op of its own is chosen': [
+    ['...best.keys()) + 1;', '...best.keys()) + 2; this.firstNew = this.nextSlot;'],
+    ['if (!this.isLeading ||', '$& this.commitIndex + 1 < this.firstNew ||'],
+  ],
+  'has a fixed timeout of three ticks': [[TIMEOUT, '3']],
+  'sends its accepts only on ticks, and proposes every retry': [
+    [/(?<=this\.values\.set\(slot, command\);\s+)this\.sendAccept.*/, ''],
+    ['if (!this.chosen.has(slot)) this.sendAccept', 'this.sendAccept'],
+    [' || [...this.values.values()].includes(command)', ''],
+    ['if (id in this.results) return this.reply(id);', ''],
+    [' || id in this.results) return;', ') return; if (id in this.results) return this.reply(id);'],
+  ],
+  'saves its machine, and lists only slots with an effect': [
+    [
+      'this.uid = uid;',
+      '$& Object.assign(this, disk.machine, { chosen: new Map(disk.machine?.chosen) });',
+    ],
+    ['this.output.applied.push({ slot, command });', ''],
+    ['this.results[id] = ', 'this.output.applied.push({ slot, command }); $&'],
+    [
+      'return this.output;',
+      'const { data, results, commitIndex } = this; if (this.output.applied.length > 0) this.output.save.machine = { data, results, commitIndex, chosen: [...this.chosen] }; $&',
+    ],
+  ],
+  'tells every server its votes, reports every entry, and waits for a tick to take over': [
+    [
+      "this.send(from, { type: 'accepted', ...entry })",
+      "this.broadcast({ type: 'accepted', ...entry })",
+    ],
+    [
+      "if (type === 'accepted' && isMine) this.onAccepted(from, message);",
+      "if (type === 'accepted') { const key = JSON.stringify([message.slot, proposalId]); const voters = ((this.tally ??= {})[key] ??= new Set()).add(from); if (voters.size >= this.quorum && (!this.id || compare(proposalId, this.id) <= 0)) this.learn(message.slot, message.proposalValue); }",
+    ],
+    ['slot >= firstSlot', 'true'],
+    ['if (this.promises.size >= this.quorum) this.takeOver();', ''],
+    [
+      'this.tickCount += 1;',
+      '$& if (this.id && !this.isLeading && this.promises.size >= this.quorum) this.takeOver();',
+    ],
+  ],
+  'proposes a no-op whenever it is idle, and does not list no-ops': [
+    SILENT,
+    [
+      '  heartbeat() {',
+      "$& if (this.tickCount % 2 && this.nextSlot === this.commitIndex + 1) this.propose(this.nextSlot++, 'no-op');",
+    ],
+    ['this.output.applied.push', "if (command !== 'no-op') $&"],
+  ],
+  'answers a read once a no-op after it is chosen': [
+    [
+      PROPOSE,
+      "const [, operation, key] = command.split(' '); if (operation !== 'get') return $& (this.reads ??= []).push({ id, key, slot: this.nextSlot }); this.propose(this.nextSlot++, 'no-op');",
+    ],
+    [
+      'this.output.applied.push({ slot, command });',
+      "$& for (const read of this.reads ?? []) if (read.slot === slot) this.output.replies.push({ id: read.id, result: this.data[read.key] ?? '' });",
+    ],
+    ['this.isLeading = false;', '$& this.reads = [];'],
+  ],
+};
