@@ -36,7 +36,7 @@ export async function findLayoutFaults(root: Locator, walk: Walk = {}): Promise<
     const selectAll = (selector: string) =>
       [root, root.querySelector('.stage')?.shadowRoot]
         .flatMap((parent) => [...(parent?.querySelectorAll(selector) ?? [])])
-        .filter((part) => part.checkVisibility());
+        .filter((part) => part.checkVisibility({ visibilityProperty: true }));
     for (let press = 0; press <= maxPresses; press += 1) {
       const boxes = '.server, .next-message, .chip, .more, .legend, .violation-banner';
       for (const part of selectAll(`${boxes}, .server *, .chosen-strip .value, button`)) {

@@ -150,13 +150,47 @@ export function summarizeEvents(events: readonly TraceEvent[]): string {
 /** Sentences for commands after which no server has anything to report. */
 const COMMAND_SUMMARIES: readonly (readonly [RegExp, string])[] = [
   [/^cut (\w+)\|(\w+)$/, 'The connection between $1 and $2 is cut.'],
+  [/^cut (\w+)->(\w+)$/, 'Messages from $1 no longer reach $2.'],
+  [/^cut (\w+)$/, '$1 is cut off from all other servers.'],
   // `mend AB->AB` restores both directions between A and B.
-  [/^mend ([A-Z]\d*)([A-Z]\d*)->.*$/, '$1 and $2 are connected again.'],
+  [/^mend ([A-Z]\d*)([A-Z]\d*)->\1\2$/, '$1 and $2 are connected again.'],
+  [/^mend (\w+)->(\w+)$/, 'The connection from $1 to $2 works again.'],
+  [/^mend$/, 'All connections work again.'],
   [/^drop (\w+)->(\w+) .*$/, 'The message from $1 to $2 is lost.'],
+  [/^drop .*$/, 'The messages are lost.'],
+  [/^repeat (\w+)->(\w+) .*$/, 'The message from $1 to $2 is now in flight twice.'],
+  [/^repeat .*$/, 'The messages are now in flight twice.'],
+  [/^hold back (\w+)->(\w+) .*$/, 'The message from $1 to $2 is delayed, until you bring it back.'],
+  [/^hold back .*$/, 'The messages are delayed, until you bring them back.'],
+  [/^keep .*$/, 'The network keeps a copy, which may arrive much later.'],
+  [/^bring back (\w+)->(\w+) .*$/, 'The message from $1 to $2 is in flight again.'],
+  [/^bring back .*$/, 'The messages are in flight again.'],
   // A delivery causes no event only if the receiver is not running or the connection is cut.
   [/^deliver \w+->(\w+) .*$/, 'The message does not reach $1.'],
+  [/^deliver .*$/, 'No message reaches a server.'],
+  [
+    /^(?:submit|request|query|quorum-query|read|change|transfer) (\w+) .*$/,
+    '$1 does not get the request.',
+  ],
   [/^pause (\w+)$/, '$1 is paused: it handles no messages and no timers.'],
   [/^resume (\w+)$/, '$1 runs again.'],
+  [/^sleep (\w+)$/, 'The machine of $1 is suspended.'],
+  [/^wake (\w+)$/, 'The machine of $1 wakes up.'],
+  [/^stop (\w+)$/, '$1 is told to shut down cleanly.'],
+  [
+    /^(?:crash|lose disk) (\w+) at (.+?)(?: with power cut)?$/,
+    '$1 will crash when it next reaches the point “$2”.',
+  ],
+  [/^crash (\w+).*$/, '$1 is down.'],
+  [/^lose disk (\w+)$/, '$1 has lost its disk.'],
+  [/^fail save (\w+).*$/, 'The next save of $1 will fail.'],
+  [/^save takes (\S+) at (\w+)$/, 'From now on, a save takes $1 ms at $2.'],
+  [/^set clock (\w+) by -(\d+)$/, 'The clock of $1 is set back by $2 ms.'],
+  [/^set clock (\w+) by (\d+)$/, 'The clock of $1 is set ahead by $2 ms.'],
+  [/^(?:flip a bit at|edit) (\w+).*$/, 'The state on the disk of $1 is changed.'],
+  [/^break (.+)$/, 'Servers that start from now on have the bug “$1”.'],
+  [/^switch to (\w+)$/, 'Servers that start from now on run in the mode “$1”.'],
+  [/^cluster .*$/, 'The servers exist, but have not started yet.'],
   [/^wait .*$/, 'Time has passed.'],
 ];
 

@@ -52,7 +52,7 @@ export async function openRoute(
     case 'goal':
       return openGoal(findNamed(GOALS, route.name, 'exercise'), route.kind === 'goal');
     case 'at':
-      return openStory(findNamed(stories, route.name, 'story'), route.item);
+      return openStory(parseStory(findNamed(stories, route.name, 'story')), route.item);
     case 'break':
       return openCluster({
         ...DEFAULT_CLUSTER,
@@ -81,8 +81,17 @@ export function openLesson(lessons: readonly NamedStory[], slug: string, step = 
   return playground;
 }
 
+/** Opens an exercise. One without a `solution` needs the controls of the expert view. */
 export function openGoal(goal: Goal, isExpert = false): Playground {
-  return new Playground(StorySession.fromStory(goal.story), { goal, isExpert });
+  const opening = { goal, isExpert: isExpert || goal.solution === undefined };
+  return new Playground(StorySession.fromStory(goal.story), opening);
+}
+
+/** Opens the start of the same exercise or story, or else a fresh cluster with the same settings. */
+export function openAgain({ goal, story, session, isExpert }: Playground): Playground {
+  if (goal !== null) return openGoal(goal, isExpert);
+  if (story !== null) return openStory(story, null);
+  return openCluster(parseClusterSettings(session.script) ?? DEFAULT_CLUSTER, isExpert);
 }
 
 /** Starts a fresh cluster. */
@@ -99,8 +108,7 @@ export function openFreePlay({ session }: Playground): Playground {
 }
 
 /** Opens a story after its first `itemCount` paragraphs and commands, or else at its start. */
-function openStory(named: NamedStory, itemCount: number | null): Playground {
-  const story = parseStory(named);
+function openStory(story: Story, itemCount: number | null): Playground {
   const session = new StorySession(story.script);
   if (itemCount === null) beginStory(session);
   else session.goTo(endOfItems(itemCount));
@@ -114,7 +122,7 @@ export async function openAtViolation(named: NamedStory, play?: Play): Promise<P
   const place = harmEvent
     ? session.positionOfEvent(session.events.indexOf(harmEvent))
     : firstViolation(session);
-  if (place === null) return openStory(named, null);
+  if (place === null) return openStory(parseStory(named), null);
   const story = named.name === '' ? null : parseStory(named);
   return new Playground(session, { story, place, isExpert: true });
 }
@@ -174,7 +182,9 @@ export function placeOf(playground: Playground): Place {
     ...(story && { storyHash: story.hash }),
   };
   const topic = goal?.name ?? story?.name ?? setupOf({ ...settings, broken: null });
-  return { topic, content: shortFragment(playground, run, settings) ?? run };
+  const content = shortFragment(playground, run, settings) ?? run;
+  // A solution replaces the user's moves, which so keep their entry in the browser's history.
+  return { topic: solutionMoveCount === null ? topic : `${topic}, solved`, content };
 }
 
 /** Returns a fragment such as `goal=orphan`, or null if none opens this state. */

@@ -113,6 +113,19 @@ export class Playground {
     return this.history.current.solutionMoveCount === this.moveStarts.length;
   }
 
+  /** Whether Undo leads back to the moves that the solution has replaced. A reload forgets them. */
+  get canUndoSolution(): boolean {
+    return this.history.past.some(
+      (run) => run.solutionMoveCount === null && run.moveStarts.length > 0,
+    );
+  }
+
+  /** Whether the lesson shows a question that the user has not answered. */
+  get isAsking(): boolean {
+    const { lesson, step } = this;
+    return lesson !== null && lesson.pageAt(step).asked !== null && !lesson.answers.has(step);
+  }
+
   /** Whether the run has left the story that it began with. */
   get isOffStory(): boolean {
     const { script } = this.session;
@@ -132,18 +145,16 @@ export class Playground {
     const move = isLost ? null : (this.#solutionMove ?? this.#suggestion);
     if (move !== null) return { move };
     const { hints = [], solution } = this.goal ?? {};
+    if (solution === undefined && !this.isExpert) return 'expert';
     if (this.hintsShown < hints.length) return isLost ? 'undo' : 'hint';
     if (solution !== undefined) return 'solve';
-    if (!this.isExpert) return 'expert';
     return { move: suggestMove(this.session, null, this.moveStarts) ?? WAIT };
   }
 
   get mainButtonLabel(): string {
     const { lesson, step } = this;
-    if (lesson !== null) {
-      const isUnanswered = lesson.pageAt(step).asked !== null && !lesson.answers.has(step);
-      return isUnanswered ? 'Show me' : formatStepLabel(lesson.commandsAfter(step));
-    }
+    if (lesson !== null)
+      return this.isAsking ? 'Show me' : formatStepLabel(lesson.commandsAfter(step));
     const { mainAction, nextMessage } = this;
     if (typeof mainAction === 'string') return ACTION_LABELS[mainAction];
     if (mainAction.move === WAIT) return 'Let time pass';

@@ -7,6 +7,8 @@ export const PLAYGROUND_PAGE = 'playground.html';
 export const RETURN_PARAMETER = 'from';
 /** The query parameter that makes the playground show only one page, for a frame in the book. */
 export const EMBEDDED_PARAMETER = 'embedded';
+/** The message that a frame posts once it shows its page. */
+export const READY_MESSAGE = 'ready';
 /** The message that "Invent it" posts from its frame at the end. A frame also posts its fragment. */
 export const INVENTED_MESSAGE = 'invented';
 

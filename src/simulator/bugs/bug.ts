@@ -21,6 +21,8 @@ export interface Bug extends Variant {
   readonly servers: number;
   /** The faults that expose it; null if any mix does. */
   readonly faults: readonly Fault[] | null;
+  /** The message that the description is about, if another one can violate the invariant too. */
+  readonly shownBy?: 'accept';
   /** The seed to start from, if the earlier ones do not expose the bug. The default is 1. */
   readonly firstSeed?: number;
   readonly replicaClass: ReplicaClass;

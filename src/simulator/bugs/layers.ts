@@ -40,6 +40,7 @@ export function withRules(Base: ReplicaClass, rules: Rules): ReplicaClass {
  */
 const EXPOSED_BY: Readonly<Record<string, Partial<Bug>>> = {
   'first-value': { servers: 7, faults: [FAULT.messageLoss, FAULT.highLatency, FAULT.duplication] },
+  'careless-acceptor': { shownBy: 'accept', faults: [FAULT.messageLoss, FAULT.highLatency] },
   // No crashes: a restart would reject the state file, and expose the bug in another way.
   'lax-acceptor': { faults: [FAULT.messageLoss, FAULT.highLatency] },
 };

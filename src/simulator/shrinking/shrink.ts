@@ -31,12 +31,20 @@ export interface Finding extends FailingRun {
 
 export const endsInHarm: Goal = ({ harm }) => harm !== null;
 
-/** The story of a harm ends in a harm, and that of a broken rule breaks the same rule. */
-export function shrink(found: FailingRun, bugName: string | null, show: ShowProgress): Finding {
+/**
+ * The story of a harm ends in a harm, and that of a broken rule breaks the same rule. It also
+ * satisfies `isTelling`.
+ */
+export function shrink(
+  found: FailingRun,
+  bugName: string | null,
+  show: ShowProgress,
+  isTelling: Goal = () => true,
+): Finding {
   const { invariant, isHarm = false } = found.violation;
   const variant = { ...found.variant, checksOnlyHarm: isHarm };
   const breaksRule: Goal = ({ story }) => story.violations.some((v) => v.invariant === invariant);
-  const goal = isHarm ? endsInHarm : breaksRule;
+  const goal: Goal = (attempt) => (isHarm ? endsInHarm : breaksRule)(attempt) && isTelling(attempt);
   const toStory = (schedule: Schedule, budget: Budget) =>
     playUntil(goal, scheduleToCommands(schedule, variant, bugName), budget);
   const reduce = (schedule: Schedule, maxEvents: number) => {

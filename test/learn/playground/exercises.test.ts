@@ -231,10 +231,13 @@ suite('The main button of an exercise', () => {
     assert.equal(startExercise('lost-disk').mainButtonLabel, 'Show a hint');
   });
 
-  test('offers to open the expert view if the goal can only be reached there', () => {
-    const exercise = startExercise('silent-promise');
-    play(exercise, 'go, go, go');
-    assert.equal(exercise.mainAction, 'expert');
+  test('offers the expert view before any hint, if the goal can only be reached there', () => {
+    for (const { name } of GOALS.filter(({ solution }) => solution === undefined)) {
+      const exercise = startExercise(name);
+      assert.ok(exercise.isExpert, `${name} opens without its controls`);
+      exercise.isExpert = false;
+      assert.equal(exercise.mainAction, 'expert', name);
+    }
   });
 
   test('leaves no sync request in flight after a wait, and one undo reverts the wait', () => {
@@ -263,6 +266,25 @@ suite('The text of an exercise', () => {
     play(exercise, 'ask A');
     exercise.playAutomatically(new Autopilot(1), false);
     assert.match(exercise.sentence, /^[BC] promises A/);
+  });
+
+  test('has a sentence for each fault, and does not repeat its command', () => {
+    const flight = 'A->B prepare 1st';
+    const faults = [
+      ...['repeat', 'keep', 'hold back', 'bring back', 'drop'].map((verb) => `${verb} ${flight}`),
+      ...['repeat', 'hold back', 'bring back', 'drop'].map((verb) => `${verb} all`),
+      ...['cut A', 'cut B->C', 'mend B->C', 'cut B|C', 'mend BC->BC', 'mend'],
+      ...['set clock A by -2000', 'set clock A by 2000', 'save takes 5 at A', 'fail save A'],
+      ...['sleep B', 'wake B', 'pause B', 'submit B pear', 'resume B', 'crash B at rename'],
+      ...['stop C', 'crash C with power cut', 'flip a bit at C', 'lose disk C', 'rejoin C'],
+      ...['break quorum-of-one', 'switch to leases'],
+    ];
+    const exercise = openCluster(DEFAULT_CLUSTER);
+    play(exercise, 'ask A');
+    for (const command of faults) {
+      assert.ok(exercise.play(command), exercise.notice);
+      assert.match(exercise.sentence, /^[A-Z].*\.$/, command);
+    }
   });
 
   test('says that a command has found no message, and not that one was lost', () => {

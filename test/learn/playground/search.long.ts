@@ -45,3 +45,8 @@ for (const name of ['reused-id', 'stale-reads']) {
     assert.ok(steps.length <= 20, found?.story ?? '');
   });
 }
+
+test('trySeed shows a careless acceptor at an accept, although it is careless with prepares too', () => {
+  const { story } = trySeed(findBug('careless-acceptor') ?? assert.fail(), 1) ?? {};
+  assert.match(story ?? '', /deliver \S+ accept(?: \d\w+)?\s*$/);
+});

@@ -32,7 +32,8 @@ async function solveByTouch(page: Page, name: string, check: () => Promise<void>
       if ((await page.locator(shown).count()) > 0) await tap(page, `${shown} >> nth=0`);
       else {
         await tap(page, '.tray .more');
-        await page.tap(`.menu button:has-text("${label}")`);
+        // Not over the big button, or the next tap would be the second of a double tap.
+        await page.tap(`.menu button:has-text("${label}")`, { position: { x: 10, y: 10 } });
       }
       assert.equal(await count(page, `.chip.next[title^="${label}"]`), 1, `${name}: ${command}`);
       await tap(page, key(verb === 'drop' ? 'drop' : 'press'));

@@ -23,9 +23,11 @@ export class AddressBar {
   /** The fragment that was written last, which the browser may not have accepted yet. */
   #writtenHash: Promise<string> | null = null;
 
-  /** Returns the page's URL, as it is once the browser has accepted the latest place. */
+  /** Returns the URL that opens the latest place in a window of its own. */
   async readUrl(): Promise<string> {
-    return new URL((await this.#writtenHash) ?? location.hash, location.href).href;
+    const url = new URL((await this.#writtenHash) ?? location.hash, location.href);
+    if (isEmbedded()) url.search = '';
+    return url.href;
   }
 
   /** Stops recording, because the user has opened another URL. */

@@ -9,10 +9,11 @@ import {
   parseClusterSettings,
 } from '../cluster-settings.ts';
 import type { Move } from '../moves.ts';
-import { type Catalogue, openAtViolation } from '../places.ts';
+import { type Catalogue, openAtViolation, placeOf } from '../places.ts';
 import type { Playground } from '../playground.ts';
 import type { Play } from '../shared-run.ts';
 import type { StorySession } from '../story-session.ts';
+import { History } from '../time/history.ts';
 import { Playback } from '../time/playback.ts';
 import { runInSlices } from '../time/slices.ts';
 import { type SearchProgress, type SeedReport, startViolationSearch } from './search-worker.ts';
@@ -28,10 +29,12 @@ export interface Display {
   readonly refresh: () => void;
 }
 
+type Open = (play: Play) => Playground | Promise<Playground>;
+
 export class Controller {
   readonly catalogue: Catalogue;
-  /** The state. It is an empty run until the first `load` has succeeded. */
-  playground: Playground;
+  /** Counts the changes from one run to another. Each run keeps its entry in the browser's history. */
+  switchCount = 0;
   readonly playback = new Playback();
   /** The kinds of event at which automatic play pauses. */
   readonly stopConditions = new Set<StopCondition>(['violation']);
@@ -45,14 +48,44 @@ export class Controller {
   /** Whether the user has asked for more rows of a long run's diagram, which is slower to draw. */
   showsMoreRows = false;
   readonly #display: Display;
+  /** The current run, and those with the user's work that a press has replaced. */
+  #runs: History<Playground>;
   /** Counts the presses and loads, so that slow work can tell that it was superseded. */
   #actionCount = 0;
   #cancelSearch = () => {};
 
   constructor(catalogue: Catalogue, playground: Playground, display: Display) {
     this.catalogue = catalogue;
-    this.playground = playground;
+    this.#runs = new History(playground, () => null);
     this.#display = display;
+  }
+
+  /** The state. It is an empty run until the first `load` has succeeded. */
+  get playground(): Playground {
+    return this.#runs.current;
+  }
+
+  get canUndo(): boolean {
+    return this.playground.history.canUndo || this.#runs.canUndo;
+  }
+
+  get canRedo(): boolean {
+    return this.playground.history.canRedo || this.#runs.canRedo;
+  }
+
+  /** Whether Undo returns to the run that this one has replaced. */
+  get undoesSwitch(): boolean {
+    return this.playground.history.past.length === 0 && this.#runs.canUndo;
+  }
+
+  undo(): void {
+    if (this.undoesSwitch) this.#switchRun(() => this.#runs.undo());
+    else this.act((playground) => playground.undo());
+  }
+
+  redo(): void {
+    if (this.playground.history.canRedo || !this.#runs.canRedo) this.act((run) => run.redo());
+    else this.#switchRun(() => this.#runs.redo());
   }
 
   get settings(): ClusterSettings {
@@ -92,7 +125,7 @@ export class Controller {
    * Replaces the state with the result of `open`, unless the user does something else meanwhile.
    * Resolves to whether it did. If `open` throws, shows the error.
    */
-  async load(open: (play: Play) => Playground | Promise<Playground>): Promise<boolean> {
+  async load(open: Open, keepsWork = false): Promise<boolean> {
     this.playback.pause();
     this.stopSearch();
     const goesOn = this.#startWork();
@@ -101,13 +134,30 @@ export class Controller {
         runInSlices(playToEnd(session), (count) => goesOn(progressText('playing', count, session))),
       );
       if (!goesOn()) return false;
-      const diagramFilter = { ...this.diagramFilter, servers: new Set<string>() };
-      this.update({ playground, diagramFilter, terminalServer: null, showsMoreRows: false });
+      this.#switchRun(() => {
+        if (keepsWork) this.#runs.record(playground);
+        else this.#runs = new History(playground, () => null);
+      });
       return true;
     } catch (error) {
       goesOn(error);
       return false;
     }
+  }
+
+  /** Like `load`, but for a press. Undo takes it back, unless a plain URL names the replaced run. */
+  replace(open: Open): Promise<boolean> {
+    const hasWork = typeof placeOf(this.playground).content !== 'string';
+    return this.load(open, hasWork || this.#runs.canUndo);
+  }
+
+  #switchRun(change: () => void): void {
+    this.stop();
+    this.stopSearch();
+    change();
+    this.switchCount += 1;
+    const diagramFilter = { ...this.diagramFilter, servers: new Set<string>() };
+    this.update({ diagramFilter, terminalServer: null, showsMoreRows: false });
   }
 
   /** Pauses automatic play, and abandons any replay or load. */
@@ -178,7 +228,7 @@ export class Controller {
     const headline = `seed ${seed} violates invariant ${invariant}`;
     if (story === null)
       return this.say(`${headline}: ${why}; this run cannot be replayed as a story`);
-    if (!(await this.load((play) => openAtViolation({ name: '', text: story }, play)))) return;
+    if (!(await this.replace((play) => openAtViolation({ name: '', text: story }, play)))) return;
     const { length } = this.playground.session.script;
     this.say(`${headline}; this story of ${length} commands reproduces it`);
   }

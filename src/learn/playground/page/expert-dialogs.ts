@@ -72,7 +72,7 @@ export function openPasteDialog(app: Controller): void {
   const field = h('textarea', props) as HTMLTextAreaElement;
   const play = async () => {
     const route = { kind: 'story', text: field.value } as const;
-    if (await app.load((play) => openRoute(route, app.catalogue, play))) dismiss(dialog);
+    if (await app.replace((play) => openRoute(route, app.catalogue, play))) dismiss(dialog);
   };
   const playButton = button('Play it', 'play-it', () => void play(), { class: 'strong' });
   // The page fills every `.notice` with its progress and errors.
@@ -91,7 +91,7 @@ export function openClusterDialog(app: Controller): void {
     const read = (name: string) => String(form.get(name));
     const has = (feature: string) => read('kind').includes(feature);
     dismiss(dialog);
-    void app.load(() =>
+    void app.replace(() =>
       openCluster({
         servers: Number(read('servers')),
         store: has('store'),

@@ -2,6 +2,7 @@
 /** The expert view's row of controls: Play, the timeline, the command line, and the dialogs. */
 
 import { STOP_CONDITIONS, type StopCondition } from '../autopilot.ts';
+import { openAgain } from '../places.ts';
 import { comparePositions, type Step } from '../story-session.ts';
 import { SPEEDS } from '../time/playback.ts';
 import { TimelineView } from '../time/timeline-view.ts';
@@ -17,7 +18,6 @@ import {
   openPasteDialog,
   openStoryDialog,
 } from './expert-dialogs.ts';
-import { selectedFragment } from './header.ts';
 
 const STOP_LABELS: Readonly<Record<StopCondition, string>> = {
   chosen: 'a chosen value',
@@ -30,7 +30,7 @@ const STOP_LABELS: Readonly<Record<StopCondition, string>> = {
 export class ExpertTools {
   readonly #app: Controller;
   readonly #play = button('', 'play', () => this.#app.togglePlay(), { title: 'shortcut: p' });
-  readonly #redo = button('Redo', 'redo', () => this.#app.act((playground) => playground.redo()));
+  readonly #redo = button('Redo', 'redo', () => this.#app.redo());
   readonly #invariants = button('', 'invariants', () => openInvariantsDialog(this.#app));
   readonly #more = button('More', 'more', () => this.#openMoreMenu(), { 'aria-haspopup': 'menu' });
   readonly #command = h('input', {
@@ -72,11 +72,11 @@ export class ExpertTools {
 
   render(container: HTMLElement): void {
     const app = this.#app;
-    const { session, history } = app.playground;
+    const { session } = app.playground;
     const { known, place, stage: cluster } = session;
     replaceContentIfChanged(container, [], () => this.#elements);
     this.#play.textContent = app.playback.isPlaying ? '❚❚ Pause' : '▶ Play';
-    this.#redo.ariaDisabled = String(!history.canRedo);
+    this.#redo.ariaDisabled = String(!app.canRedo);
     const mark = session.moment.isHistoryUndecided ? '?' : '✓';
     this.#invariants.textContent = `${session.violations.length > 0 ? '✗' : mark} Invariants`;
     if (known.at(-1) !== this.#lastStep) this.#timeline = buildTimeline(known);
@@ -108,7 +108,7 @@ export class ExpertTools {
     const app = this.#app;
     const { stopConditions } = app;
     openMenu('more', this.#more.getBoundingClientRect(), [
-      { label: 'Start again', act: () => location.assign(`#${selectedFragment(app.playground)}`) },
+      { label: 'Start again', act: () => void app.replace(() => openAgain(app.playground)) },
       { label: 'Copy as story', act: () => openStoryDialog(app) },
       { label: 'Paste a story', act: () => openPasteDialog(app) },
       { label: 'Keys', key: '?', act: openKeysDialog },

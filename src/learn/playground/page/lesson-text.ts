@@ -63,7 +63,9 @@ export function lessonPromptView(app: Controller, lesson: Lesson, colour: Colour
     }),
   );
   const props = { role: 'group', 'aria-label': asked.text };
-  const note = lesson.answers.has(step) && h('p.note', 'Press the big button to see the answer.');
+  // The note has its room from the start, so that the answers do not move under the finger.
+  const style = lesson.answers.has(step) ? null : 'visibility:hidden';
+  const note = h('p.note', { style }, 'Press the big button to see the answer.');
   return h('div.question', props, h('p', colour(asked.text)), ...answers, note);
 }
 

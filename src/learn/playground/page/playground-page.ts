@@ -208,17 +208,17 @@ export class PlaygroundPage {
     const shortcut = lesson === null && (isExpert || 'uxt'.includes(event.key));
     const action = shortcut ? this.#shortcuts[event.key] : undefined;
     if (direction === 'on') this.#press();
-    else if (direction === 'back') app.act((playground) => playground.undo());
+    else if (direction === 'back') app.undo();
     else if (action !== undefined) action();
     else return selectAnswer(app, Number(event.key) - 1);
     return true;
   }
 
   readonly #shortcuts: Readonly<Record<string, () => void>> = {
-    u: () => this.app.act((playground) => playground.undo()),
+    u: () => this.app.undo(),
     x: () => dropNextMessage(this.app),
     t: () => this.app.play(WAIT),
-    y: () => this.app.act((playground) => playground.redo()),
+    y: () => this.app.redo(),
     p: () => this.app.togglePlay(),
     a: () => this.app.play('deliver all'),
     n: () => this.app.act((playground) => playground.seek(showNextParagraph)),

@@ -20,7 +20,8 @@ import type { Controller } from './controller.ts';
 import type { Colour } from './lesson-text.ts';
 import { goToTurn } from './run-view.ts';
 
-const SOLUTION_NOTE = 'The big button now plays a solution. “Undo” returns to your own moves.';
+const SOLUTION_NOTE = 'The big button now plays a solution.';
+const UNDO_NOTE = ' “Undo” returns to your own moves.';
 const YOUR_MOVE_NOTE = 'Your move: pick a message, a server or a connection, or let time pass.';
 const SERVER_STATUS_NOTE =
   'A server that “asks to accept” has answers from a quorum, and has sent out its value. ' +
@@ -96,7 +97,8 @@ function goalViews(app: Controller, goal: Goal): Child[] {
       playground.hintsShown += 1;
     });
   return [
-    playground.hasPlayedSolution && h('p.quiet', SOLUTION_NOTE),
+    playground.hasPlayedSolution &&
+      h('p.quiet', SOLUTION_NOTE, playground.canUndoSolution && UNDO_NOTE),
     (mainAction === 'hint' || mainAction === 'solve') && h('p.your-move', h('b', YOUR_MOVE_NOTE)),
     ...goal.hints.slice(0, hintsShown).map((hint) => h('p.hint', hint)),
     hintsShown < goal.hints.length && button('A hint', 'hint', showHint),

@@ -69,8 +69,12 @@ export class StepsView {
       label = `${isOver ? nextPage(playground).label : playground.mainButtonLabel} ▶`;
     }
     const isScripted = lesson !== null || (playground.story !== null && !playground.isOffStory);
-    const backLabel = isScripted ? '◀ Back' : '◀ Undo';
-    const canUndo = playground.history.canUndo;
+    const backLabel = isScripted && !app.undoesSwitch ? '◀ Back' : '◀ Undo';
+    const { canUndo } = app;
+    // Quick presses may go from step to step, but not on to a question, a hint or the next page.
+    const { mainAction, isAsking } = playground;
+    const isStep = mainAction === 'step' || typeof mainAction !== 'string';
+    const meaning = isStep && !isAsking && !isOver && !playback.isPlaying ? 'step' : label;
     const canDrop = !playback.isPlaying && playground.nextMessage !== null;
     const uids = session.stage === null ? [] : runningServers(session.stage).map(({ uid }) => uid);
     const sample = nextValue(session);
@@ -90,11 +94,15 @@ export class StepsView {
       session.stage?.uids.join(),
     ];
     replaceContentIfChanged(container, shown, () => [
-      button(backLabel, 'back', () => app.act((p) => p.undo()), {
+      button(backLabel, 'back', () => app.undo(), {
         disabled: !canUndo,
         title: 'shortcut: left arrow',
       }),
-      button(label, 'press', this.#press, { class: 'main strong', title: 'shortcut: right arrow' }),
+      button(label, 'press', this.#press, {
+        class: 'main strong',
+        title: 'shortcut: right arrow',
+        'data-meaning': meaning,
+      }),
       lesson === null ? this.#movesView(uids, sample, canDrop) : stepsView(step, lesson.stepCount),
       !isExpert &&
         button('Terminal lines', 'lines', () => app.update({ areLinesShown: !areLinesShown }), {

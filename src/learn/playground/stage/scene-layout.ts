@@ -60,7 +60,7 @@ const SMALL_STAGE: Size = { width: 480, height: 340 };
 const MAX_RING: Size = { width: 760, height: 590 };
 /** A `calm` stage of this height has room for the largest cards. */
 const WIDE_CARDS_STAGE_HEIGHT_PX = 470;
-const ROUND_CARD_PX = { min: 42, max: 112 };
+const ROUND_CARD_PX = { min: 42, minOfFive: 36, max: 112 };
 const MARGIN_PX = 5;
 /** What `placeBeside` needs above and below a box. */
 const CLEARANCE_PX = 10;
@@ -79,7 +79,8 @@ export function isSmall({ width, height }: Size): boolean {
 export function planScene(serverCount: number, stage: Size, density: Density): Plan {
   if (density === 'live') {
     const fitting = Math.min(stage.width, 1.4 * stage.height) / (serverCount > 3 ? 4.8 : 4);
-    const cardWidth = Math.round(Math.max(ROUND_CARD_PX.min, Math.min(ROUND_CARD_PX.max, fitting)));
+    const minWidth = serverCount > 3 ? ROUND_CARD_PX.minOfFive : ROUND_CARD_PX.min;
+    const cardWidth = Math.round(Math.max(minWidth, Math.min(ROUND_CARD_PX.max, fitting)));
     return { messages: 'none', sizeClass: 'round', cardWidth, messageWidth: 0 };
   }
   const fullMessages = isSmall(stage) ? 'tray' : 'stacks';

@@ -46,8 +46,9 @@ export interface StageHandlers {
   readonly counter?: (messages: readonly SceneMessage[]) => Props;
 }
 
-/** The tray has room for three rows of three. */
-const TRAY_CELLS = 9;
+/** The tray has three rows of three. A short window needs one of them for the exercise's task. */
+const TRAY_CELLS = { tall: 9, short: 6 };
+const SHORT_WINDOW = '(max-height: 37.5rem)';
 
 /** Renders a scene into `container`, which must be a column of flex items. Returns its layout. */
 export function drawStage(
@@ -160,7 +161,8 @@ function stackView(
 /** Renders the oldest messages and the next one as a list, and a counter of the others. */
 function trayView(scene: Scene, handlers: StageHandlers): HTMLElement {
   const { messages, next } = scene;
-  const count = messages.length > TRAY_CELLS ? TRAY_CELLS - 1 : TRAY_CELLS;
+  const cells = matchMedia(SHORT_WINDOW).matches ? TRAY_CELLS.short : TRAY_CELLS.tall;
+  const count = messages.length > cells ? cells - 1 : cells;
   const late = messages.slice(count).filter(({ name }) => name === next);
   const shown = [...messages.slice(0, count - late.length), ...late];
   const rest = messages.filter((message) => !shown.includes(message));

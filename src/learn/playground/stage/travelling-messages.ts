@@ -49,7 +49,11 @@ export function positionOnWay(from: Box, to: Box, message: TravellingMessage): P
 }
 
 export class TravellingMessages<Message extends TravellingMessage> {
-  readonly element = h('div.travelling', { role: 'group', 'aria-label': 'messages in flight' });
+  readonly element = h('div.travelling', {
+    role: 'group',
+    'aria-label': 'messages in flight',
+    tabindex: -1,
+  });
   readonly #elements = new Map<string, HTMLElement>();
   readonly #handlers: (message: Message) => Props;
 
@@ -58,10 +62,17 @@ export class TravellingMessages<Message extends TravellingMessage> {
     this.#handlers = handlers;
   }
 
+  /** Whether the keyboard is at a message, which must then not arrive. */
+  get hasKeyboardFocus(): boolean {
+    return this.element.querySelector(':focus-visible') !== null;
+  }
+
   draw(messages: readonly Message[], cards: ReadonlyMap<Uid, Box>): void {
     const keys = new Set(messages.map(({ key }) => key));
     for (const [key, element] of this.#elements) {
       if (keys.has(key)) continue;
+      // From the layer, Tab goes on to the other messages, and does not start again at the top.
+      if (element === document.activeElement) this.element.focus({ preventScroll: true });
       element.remove();
       this.#elements.delete(key);
     }

@@ -18,6 +18,11 @@ export class History<State> {
     return this.#current;
   }
 
+  /** The recorded states before the current one, oldest first. */
+  get past(): readonly State[] {
+    return this.#past;
+  }
+
   get canUndo(): boolean {
     return this.#past.length > 0 || this.#deriveEarlier() !== null;
   }

@@ -10,7 +10,7 @@ import { elementById, keepFocus, replaceContent } from './dom.ts';
 /** The ids of the parts. `tools` and `lines` are hidden until a page shows them. */
 const PARTS = ['top', 'text', 'prompt', 'stage', 'aside', 'tools', 'lines', 'steps'] as const;
 /** Less hidden content than this is only padding. */
-const PADDING_PX = 8;
+const PADDING_PX = 6;
 /** The part of its visible height by which the cue scrolls the text. */
 const SCROLL_FRACTION = 0.75;
 
@@ -46,16 +46,23 @@ export function renderFrame(mode: string, render: () => void): void {
   updateCue();
 }
 
-/** Scrolls the text as little as possible from its top, so that it shows `news`. */
+/**
+ * Scrolls the text as little as possible from its top, so that it shows `news`. A task stays in view
+ * above the news, if both fit.
+ */
 export function scrollTextTo(news: Element | null): void {
   const text = elementById('text');
   text.scrollTop = 0;
   updateCue();
   if (news === null) return;
+  const task = text.querySelector<HTMLElement>('.task');
+  const taskPx = task?.offsetHeight ?? 0;
+  const isPinned = taskPx + news.clientHeight <= text.clientHeight;
+  task?.classList.toggle('pinned', isPinned);
   const { top, bottom } = news.getBoundingClientRect();
   const room = text.getBoundingClientRect();
   const hiddenPx = bottom - room.bottom + elementById('cue').offsetHeight;
-  text.scrollTop = Math.ceil(Math.min(top - room.top, hiddenPx));
+  text.scrollTop = Math.ceil(Math.min(top - room.top - (isPinned ? taskPx : 0), hiddenPx));
   updateCue();
 }
 
