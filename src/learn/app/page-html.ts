@@ -1,6 +1,7 @@
 /** Puts the parts of the playground together into one HTML page. */
 import { FONT_FAMILY } from '../../trace/diagram/text.ts';
 import { colourDeclarations } from '../playground/colours.ts';
+import { SAME_DIRECTORY_BOOK_URL, sitePathOf } from '../playground/site-paths.ts';
 
 interface PageParts {
   /** The bundle of `playground/style/playground.css`. */
@@ -43,12 +44,23 @@ export function renderPlaygroundHtml(
     `<style>${VARIABLES}${style}</style>`,
     '</head>',
     `<body${bookAttribute}>`,
+    renderPlaceholder(bookUrl),
     body,
     `<script type="text/plain" id="stories">${stories}</script>`,
     `<script id="program">${escapeScript(program)}</script>`,
     '</body>',
     '</html>',
   ].join('\n')}\n`;
+}
+
+/** Renders what the page shows until its script has drawn it, or if no script runs. */
+function renderPlaceholder(bookUrl: string | null): string {
+  const front = bookUrl === SAME_DIRECTORY_BOOK_URL ? sitePathOf('README.adoc') : bookUrl;
+  const book = front === null ? 'The book' : `<a href="${escapeAttribute(front)}">The book</a>`;
+  return (
+    '<div id="placeholder"><p><b>Paxos playground</b> <span>is starting…</span></p>' +
+    `<noscript><p>It needs JavaScript. ${book} can be read without it.</p></noscript></div>`
+  );
 }
 
 const DESCRIPTION =

@@ -19,7 +19,8 @@ const EXISTS: Readonly<Record<string, (name: string) => boolean>> = {
   goal: isGoal,
   at: (name) => STORY_NAMES.includes(name),
   break: (name) => findBug(name) !== null,
-  live: (name) => [...Object.keys(MOMENTS), ...RULE_NAMES.map(withoutRule), 'v1/'].includes(name),
+  live: (name) =>
+    [...Object.keys(MOMENTS), ...RULE_NAMES.map(withoutRule), 'v1/', 'v1/servers'].includes(name),
   invent: (name) => name.startsWith('tour') || ALL_DESIGNS.map(formatDesign).includes(name),
 };
 

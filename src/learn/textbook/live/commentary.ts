@@ -7,24 +7,23 @@ import type { Reply } from '../../../messages.ts';
 import { formatList } from '../../../trace/printable.ts';
 import type { Packet } from '../cluster.ts';
 import type { Harm } from '../run-checks.ts';
-import { type Command, type Entry, type LogServer, NO_OP, type Slot } from '../textbook-log.ts';
+import { type Command, type Entry, NO_OP, type Slot } from '../textbook-log.ts';
 import type { LiveRequest } from './client.ts';
 import { HarmFinder } from './harm-finder.ts';
 import * as say from './notes.ts';
 import { type Campaign, type Note, TOPICS } from './notes.ts';
+import { type Disks, Submissions } from './submissions.ts';
 
 export interface TimedNote extends Note {
   readonly atMs: number;
 }
 
 /** What the commentary reads of a run. */
-interface Watched {
-  readonly uids: readonly Uid[];
+interface Watched extends Disks {
   readonly nowMs: number;
   readonly leader: Uid | null;
   readonly cuts: readonly (readonly [Uid, Uid])[];
   isRunning(uid: Uid): boolean;
-  server(uid: Uid): LogServer;
 }
 
 /** What the commentary remembers of one server since it started. */
@@ -50,11 +49,10 @@ export class Commentary {
   takeover: Campaign | null = null;
   /** The first check that has failed. */
   violation: Harm | null = null;
+  readonly submissions: Submissions;
   readonly #run: Watched;
-  readonly #harmFinder = new HarmFinder();
+  readonly #harmFinder: HarmFinder;
   readonly #seen = new Map<Uid, Seen>();
-  /** The values of the reader's commands, by request id. */
-  readonly #submitted = new Map<string, string>();
   /** The entry that the message of this turn may replace. */
   #oldEntry: Entry | undefined;
   /** The commit index in the latest heartbeat that a server has received. */
@@ -64,10 +62,17 @@ export class Commentary {
 
   constructor(run: Watched) {
     this.#run = run;
+    this.submissions = new Submissions(run);
+    this.#harmFinder = new HarmFinder(run);
   }
 
   get latest(): TimedNote {
     return this.notes.at(-1) as TimedNote;
+  }
+
+  /** What has gone wrong and still stands, or null. It outlasts the notes that follow it. */
+  get alarm(): Note | null {
+    return this.#harmFinder.harm ?? (this.violation && say.violation(this.violation));
   }
 
   campaignOf(uid: Uid): Campaign | null {
@@ -88,16 +93,19 @@ export class Commentary {
   /** Call this after a server's turn, with what it has sent, and the check that has failed. */
   afterTurn(uid: Uid, sent: readonly Packet[], violation: Harm | null): void {
     const wasLeading = this.#seenOf(uid).electedAt !== null;
+    this.submissions.noteTurn(uid, sent);
     this.#watchRole(uid, sent);
     this.#watchLeader(uid);
     this.#watchFollower(uid, sent, wasLeading);
     if (violation !== null && this.violation === null) {
       this.violation = violation;
-      const detail = 'That cannot happen while the servers follow every rule.';
-      this.#add({ topic: 'violation', sentence: violation.message, detail, slot: violation.slot });
+      this.#add(say.violation(violation));
     }
-    const harm = this.#harmFinder.find(this.#run, uid);
-    if (harm !== null) this.#add(harm);
+    if (this.#harmFinder.check(uid)) this.#add(this.alarm as Note);
+    // Other notes are dropped while one is being read. A fate waits for its turn instead.
+    const fate =
+      this.#isHeld && this.latest.topic !== 'steady' ? null : this.submissions.takeNews();
+    if (fate !== null) this.#add(fate);
   }
 
   /** Call this while the server still runs. */
@@ -114,6 +122,7 @@ export class Commentary {
     const sentence = `${uid === leader ? `The leader ${uid}` : uid} dies, and keeps only its disk.`;
     this.#add(say.action(sentence, detail, { uid }));
     this.#seen.delete(uid);
+    this.submissions.abandon(uid);
   }
 
   tellRestart(uid: Uid): void {
@@ -123,16 +132,15 @@ export class Commentary {
   }
 
   tellCut(uid: Uid, peers: readonly Uid[], isCut: boolean): void {
-    const others = formatList(peers);
     if (!isCut) {
-      const sentence = `${uid} can talk to ${others} again.`;
-      return this.#add(say.action(sentence, 'The messages that were lost stay lost.'));
+      const down = [uid, ...peers].filter((server) => !this.#run.isRunning(server));
+      return this.#add(say.healed(uid, peers, down));
     }
     const isLeading = this.#run.isRunning(uid) && this.#run.server(uid).isLeading;
     const detail = isLeading
       ? `${uid} does not notice. It goes on leading until it sees a higher id.`
       : 'To a server, a peer behind a cut looks like one that has died.';
-    this.#add(say.action(`${uid} is cut off from ${others}.`, detail));
+    this.#add(say.action(`${uid} is cut off from ${formatList(peers)}.`, detail));
   }
 
   tellDrop(packet: Packet): void {
@@ -150,16 +158,20 @@ export class Commentary {
     this.#add(say.action(sentence, 'You can submit commands of your own.'));
   }
 
-  tellSubmit(uid: Uid, { requestId, value }: LiveRequest): void {
-    this.#submitted.set(requestId, value);
-    if (!this.#run.server(uid).isLeading) return;
-    const detail = 'A leader puts it into its next slot, and sends an accept to every server.';
-    this.#add(say.action(`${uid} gets the command "${value}".`, detail, { uid }));
+  /** Tells of a command of the reader, which `deliver` gives to its server. */
+  tellSubmit(uid: Uid, request: LiveRequest, deliver: () => void): void {
+    const submission = this.submissions.add(uid, request);
+    deliver();
+    if (submission.reply === 'refused') return;
+    this.#add(say.submitted(uid, request.value, submission.slot, this.#reachesQuorum(uid)));
   }
 
   /** Tells of a server's reply to a command of the reader. */
   tellReply(uid: Uid, reply: Reply): void {
-    const value = this.#submitted.get(reply.requestId) ?? '';
+    const submission = this.submissions.find(reply.requestId);
+    if (submission === undefined) return;
+    const { value } = submission;
+    submission.reply = reply.type === 'refused' ? 'refused' : 'answered';
     if (reply.type === 'refused') {
       const detail = 'A client would now try another server.';
       this.#add(say.action(`${uid} refuses "${value}": ${reply.why}.`, detail, { uid }));
@@ -197,6 +209,7 @@ export class Commentary {
       const isDuel = hadWork && learner.chosen.size === seen.electedAt;
       this.#add((isDuel ? say.outbid : say.stepDown)(uid, acceptor.promisedId));
       seen.electedAt = null;
+      this.submissions.abandon(uid);
     }
   }
 
@@ -236,21 +249,23 @@ export class Commentary {
       const { firstSlot, proposalId } = first;
       seen.lacks = firstSlot;
       seen.hasReplaced = false;
-      // An entry that has really lost shows best why the follower must ask.
+      // An entry that has really lost shows best why the follower must ask, above all the reader's.
       const { prefix } = this.#run.server(proposalId.uid).learner;
-      const loser = Object.values(entries).find(({ slot, proposalValue }) => {
+      const losers = Object.values(entries).filter(({ slot, proposalValue }) => {
         const isAnnounced = slot >= firstSlot && slot <= this.#announcedIndex;
         return isAnnounced && proposalValue !== (prefix[slot - 1] ?? proposalValue);
       });
-      const entry = loser ?? entries[firstSlot];
+      const own = losers.find(({ proposalValue }) => this.submissions.has(proposalValue));
+      const entry = own ?? losers[0] ?? entries[firstSlot];
       if (entry) this.#add(say.leftover(uid, entry, proposalId, wasLeading && !isLeading));
       else this.#add(say.behind(uid, firstSlot, proposalId.uid));
     }
     const old = this.#oldEntry;
     const entry = entries[old?.slot ?? 0];
     this.#oldEntry = undefined;
-    if (old === undefined || entry === undefined || seen.hasReplaced) return;
+    if (old === undefined || entry === undefined) return;
     if (entry.proposalValue === old.proposalValue) return;
+    if (seen.hasReplaced && !this.submissions.has(old.proposalValue)) return;
     seen.hasReplaced = true;
     this.#add(say.replaced(uid, old, entry));
   }
@@ -265,14 +280,18 @@ export class Commentary {
     return reached.includes(uid) && reached.length >= quorumOf(uids.length);
   }
 
-  #add(note: Note): void {
-    const { nowMs } = this.#run;
+  /** Whether the latest note is still being read. An alarm is, until the reader acts. */
+  get #isHeld(): boolean {
     const { topic, atMs } = this.latest;
+    const isAlarm = (topic === 'violation' || topic === 'harm') && this.alarm !== null;
+    return isAlarm || this.#run.nowMs < atMs + NOTE_MS;
+  }
+
+  #add(note: Note): void {
+    const { topic } = this.latest;
     const isLesser = TOPICS.indexOf(note.topic) < TOPICS.indexOf(topic) && topic !== 'action';
-    // A violation stays on the screen, unless it gets worse or the reader acts.
-    const isHeld = nowMs < atMs + NOTE_MS || topic === 'violation' || topic === 'harm';
-    if (isLesser && isHeld && note.topic !== 'action') return;
-    this.notes.push({ ...note, atMs: nowMs });
+    if (isLesser && this.#isHeld && note.topic !== 'action') return;
+    this.notes.push({ ...note, atMs: this.#run.nowMs });
   }
 
   #seenOf(uid: Uid): Seen {

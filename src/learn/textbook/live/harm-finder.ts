@@ -1,69 +1,108 @@
-/** Finds the first harm of a live run: two servers that disagree, or a log that is stuck. */
+/** Keeps track of the harm in a live run: two servers that disagree, or a log that is stuck. */
 import { compareProposalIds, type Uid } from '../../../composable-paxos.ts';
 import type { Cluster } from '../cluster.ts';
 import { findStuckLog, formatCommand } from '../harm.ts';
-import type { Command, Slot } from '../textbook-log.ts';
+import type { Command, LogServer, Slot } from '../textbook-log.ts';
 import type { Note } from './notes.ts';
 
-/** The command that a server was the first to learn or apply in some place. */
-interface Precedent {
-  readonly uid: Uid;
+interface Servers extends Pick<Cluster, 'server'> {
+  readonly leader: Uid | null;
+  isRunning(uid: Uid): boolean;
+}
+
+/** The command that a process has learned or applied in some place. */
+interface Witness {
+  readonly server: LogServer;
   readonly command: Command;
 }
 
+interface Disagreement {
+  readonly about: 'slot' | 'order';
+  readonly slot: Slot;
+  /** The first server to reach that place, and the one that has contradicted it. */
+  readonly witnesses: readonly [Witness, Witness];
+}
+
 export class HarmFinder {
-  readonly #learned = new Map<Slot, Precedent>();
-  readonly #applied: Precedent[] = [];
+  readonly #servers: Servers;
+  readonly #learned = new Map<Slot, Witness>();
+  readonly #applied: Witness[] = [];
   /** How many slots each server had learned at its last check. */
   readonly #counts = new Map<Uid, number>();
-  #hasFound = false;
+  #disagreement: Disagreement | null = null;
+  #stuck: (Note & { readonly slot: Slot }) | null = null;
 
-  /** Checks a server after its turn. Returns a note only once. */
-  find(cluster: Pick<Cluster, 'server'>, uid: Uid): Note | null {
-    const { size } = cluster.server(uid).learner.chosen;
-    if (this.#hasFound || this.#counts.get(uid) === size) return null;
-    this.#counts.set(uid, size);
-    const note = this.#findDisagreement(cluster, uid) ?? findGapForEver(cluster, uid);
-    this.#hasFound = note !== null;
-    return note;
+  constructor(servers: Servers) {
+    this.#servers = servers;
   }
 
-  #findDisagreement(cluster: Pick<Cluster, 'server'>, uid: Uid): Note | null {
-    const { chosen, applied } = cluster.server(uid).learner;
-    const detail = 'Their state machines differ from now on, and so do their answers to clients.';
+  /** The harm that stands, or null. A disagreement cannot be undone, but a gap can be filled. */
+  get harm(): Note | null {
+    return this.#disagreement === null ? this.#stuck : this.#describe(this.#disagreement);
+  }
+
+  /** Checks a server after its turn. Returns whether it has found a new harm. */
+  check(uid: Uid): boolean {
+    const server = this.#servers.server(uid);
+    const isLeader = this.#stuck !== null && uid === this.#servers.leader;
+    if (isLeader && hasProposed(server, this.#stuck?.slot ?? 0)) this.#stuck = null;
+    const { size } = server.learner.chosen;
+    if (this.#disagreement !== null || this.#counts.get(uid) === size) return false;
+    this.#counts.set(uid, size);
+    this.#disagreement = this.#findDisagreement(server);
+    if (this.#disagreement !== null) return true;
+    if (this.#stuck !== null) return false;
+    this.#stuck = findGapForEver(this.#servers, uid);
+    return this.#stuck !== null;
+  }
+
+  #findDisagreement(server: LogServer): Disagreement | null {
+    const { chosen, applied } = server.learner;
     for (const [slot, command] of chosen) {
-      const first = this.#learned.get(slot) ?? { uid, command };
+      const first = this.#learned.get(slot) ?? { server, command };
       this.#learned.set(slot, first);
       if (first.command === command) continue;
-      const [earlier, later] = [formatCommand(first.command), formatCommand(command)];
-      const values = `${first.uid} has learned ${earlier}, and ${uid} ${later}`;
-      const sentence = `The servers disagree about slot ${slot}: ${values}.`;
-      return { topic: 'harm', sentence, detail, uid, slot };
+      return { about: 'slot', slot, witnesses: [first, { server, command }] };
     }
     for (const [index, command] of applied.entries()) {
-      const first = this.#applied[index] ?? { uid, command };
+      const first = this.#applied[index] ?? { server, command };
       this.#applied[index] = first;
       if (first.command === command) continue;
-      const [one, other] = [first.command, command].map(formatCommand);
-      const sentence =
-        `The servers disagree about the order: ${first.uid} has applied ${one} before ` +
-        `${other}, and ${uid} has not.`;
       const [slot = 1] = [...chosen].find(([, value]) => value === command) ?? [];
-      return { topic: 'harm', sentence, detail, uid, slot };
+      return { about: 'order', slot, witnesses: [first, { server, command }] };
     }
     return null;
   }
+
+  /** A crash erases what a server has learned. The grid then no longer shows the disagreement. */
+  #describe({ about, slot, witnesses }: Disagreement): Note {
+    const isShown = witnesses.every(({ server }) => {
+      return this.#servers.isRunning(server.uid) && this.#servers.server(server.uid) === server;
+    });
+    const [disagree, has] = isShown ? ['disagree', 'has'] : ['disagreed', 'had'];
+    const [first, second] = witnesses.map(({ server }) => server.uid);
+    const [one, other] = witnesses.map(({ command }) => formatCommand(command));
+    const sentence =
+      about === 'slot'
+        ? `The servers ${disagree} about slot ${slot}: ${first} ${has} learned ${one}, and ${second} ${other}.`
+        : `The servers ${disagree} about the order: ${first} ${has} applied ${one} before ${other}, and ${second} ${has} not.`;
+    const detail = 'Their state machines differ from now on, and so do their answers to clients.';
+    return { topic: 'harm', sentence, detail, uid: witnesses[1].server.uid, slot };
+  }
 }
 
-/** A leader accepts its own proposals at once. So it will never fill a slot that it has skipped. */
-function findGapForEver(cluster: Pick<Cluster, 'server'>, uid: Uid): Note | null {
-  const { acceptor, learner } = cluster.server(uid);
-  const slot = learner.commitIndex + 1;
-  const isProposed =
-    compareProposalIds(acceptor.entries[slot]?.proposalId ?? null, acceptor.promisedId) === 0;
-  const isOutbid = acceptor.promisedId?.uid !== uid;
-  const sentence = isProposed || isOutbid ? null : findStuckLog(cluster, uid);
+/** A leader accepts its own proposals at once, so its log shows where it has proposed. */
+function hasProposed({ acceptor }: LogServer, slot: Slot): boolean {
+  return compareProposalIds(acceptor.entries[slot]?.proposalId ?? null, acceptor.promisedId) === 0;
+}
+
+/** A leader will never fill a slot that it has skipped. */
+function findGapForEver(servers: Servers, uid: Uid) {
+  const server = servers.server(uid);
+  const slot = server.learner.commitIndex + 1;
+  const isOutbid = server.acceptor.promisedId?.uid !== uid;
+  const sentence = isOutbid || hasProposed(server, slot) ? null : findStuckLog(servers, uid);
   if (sentence === null) return null;
   const detail = 'No server can apply a command past the gap, so no client gets an answer.';
-  return { topic: 'harm', sentence, detail, uid, slot };
+  return { topic: 'harm', sentence, detail, uid, slot } as const;
 }

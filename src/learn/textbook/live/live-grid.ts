@@ -1,9 +1,10 @@
 /** The grid of a live run: the end of every log, what is chosen, and the last takeover's reports. */
 import type { Uid } from '../../../composable-paxos.ts';
+import { ordinal } from '../../../simulator/stories/grammar.ts';
 import { formatId } from '../../../trace/text-providers.ts';
 import { BLANK, type Cell, chosenCell, entryCell, type Grid, type Row } from '../grid.ts';
 import { clientValue } from '../log-clients.ts';
-import { type Entry, NO_OP, type Slot } from '../textbook-log.ts';
+import { type Command, type Entry, type LogServer, NO_OP, type Slot } from '../textbook-log.ts';
 import type { LiveRun } from './live-run.ts';
 import { reportedIn, slotsToFinish } from './notes.ts';
 
@@ -16,8 +17,11 @@ export interface LiveGrid extends Grid {
 
 /** Returns a grid of `slotCount` slots. `isBrief` shortens its words for a small screen. */
 export function drawLiveGrid(run: LiveRun, slotCount: number, isBrief: boolean): LiveGrid {
-  const { topic, uid: actor, slot: focus = 0, atMs } = run.commentary.latest;
-  const isFocused = focus > 0 && (run.nowMs < atMs + FOCUS_MS || topic === 'harm');
+  const { latest, alarm } = run.commentary;
+  const isNews = latest.slot !== undefined && run.nowMs < latest.atMs + FOCUS_MS;
+  const { uid: actor, slot: focus = 0 } = isNews ? latest : (alarm ?? latest);
+  const isFocused = focus > 0 && (isNews || alarm !== null);
+  const showsOrder = run.uids.some((uid) => run.isRunning(uid) && !isInOrder(run.server(uid)));
   const newest = run.lastSlot - slotCount + 1;
   const firstSlot = Math.max(1, isFocused ? Math.min(newest, focus - 1) : newest);
   const slots = Array.from({ length: slotCount }, (_, index) => firstSlot + index);
@@ -26,7 +30,7 @@ export function drawLiveGrid(run: LiveRun, slotCount: number, isBrief: boolean):
     isServer: true,
     status: statusOf(run, uid, isBrief),
     isCurrent: uid === actor,
-    cells: slots.map((slot) => slotCell(run, uid, slot)),
+    cells: serverCells(run, uid, slots, showsOrder),
     marks: [run.roleOf(uid)],
   });
   const decisions = slots.map((slot): Cell => {
@@ -35,7 +39,9 @@ export function drawLiveGrid(run: LiveRun, slotCount: number, isBrief: boolean):
     return slot > run.lastSlot ? BLANK : { kind: 'empty', values, note: 'open' };
   });
   return {
-    caption: 'The logs: what each server has accepted, and under which id',
+    caption: showsOrder
+      ? 'The logs, and the order in which each server has applied their commands'
+      : 'The logs: what each server has accepted, and under which id',
     columns: slots.map((slot) => `#${slot}`),
     currentColumn: slots.indexOf(focus),
     rows: [
@@ -56,6 +62,30 @@ function statusOf(run: LiveRun, uid: Uid, isBrief: boolean): string {
   return `promised ${promise}\ncommit index ${learner.commitIndex}`;
 }
 
+function commandsInOrder({ learner }: LogServer): Command[] {
+  return learner.prefix.filter((command) => command !== NO_OP);
+}
+
+function isInOrder(server: LogServer): boolean {
+  const expected = commandsInOrder(server);
+  return server.learner.applied.every((command, index) => command === expected[index]);
+}
+
+/** With `showsOrder`, an applied command has its place in the server's order, instead of its id. */
+function serverCells(run: LiveRun, uid: Uid, slots: readonly Slot[], showsOrder: boolean): Cell[] {
+  if (!showsOrder || !run.isRunning(uid)) return slots.map((slot) => slotCell(run, uid, slot));
+  const server = run.server(uid);
+  const expected = commandsInOrder(server);
+  return slots.map((slot) => {
+    const cell = slotCell(run, uid, slot);
+    const command = server.learner.chosen.get(slot) ?? NO_OP;
+    const index = server.learner.applied.indexOf(command);
+    if (index === -1) return cell;
+    const kind = command === expected[index] ? cell.kind : 'conflict';
+    return { ...cell, kind, note: `${ordinal(index + 1)} ★` };
+  });
+}
+
 /** A server that is down has only its disk, and so knows of nothing that it is chosen. */
 function slotCell(run: LiveRun, uid: Uid, slot: Slot): Cell {
   const { acceptor, learner } = run.server(uid);
@@ -65,8 +95,10 @@ function slotCell(run: LiveRun, uid: Uid, slot: Slot): Cell {
     return slot < lastSlot ? { kind: 'empty', values: [], note: 'gap' } : BLANK;
   }
   const learned = run.isRunning(uid) ? learner.chosen.get(slot) : undefined;
-  if (learned === undefined) return shortCell(entry, false);
-  const cell = shortCell({ ...entry, proposalValue: learned }, true);
+  const cell = shortCell(run, entry, learned !== undefined);
+  if (learned === undefined) return cell;
+  // Without a rule, a server may have learned one value, and have voted for another.
+  const note = learned === entry.proposalValue ? cell.note : `★ ${clientValue(learned)}`;
   const chosen = run.checks.ledger.valuesIn(slot);
   const isWrong = chosen.length > 1 || !chosen.includes(learned);
   const marks = [
@@ -74,26 +106,24 @@ function slotCell(run: LiveRun, uid: Uid, slot: Slot): Cell {
     'learned',
     ...(slot === learner.commitIndex ? ['commit-index'] : []),
   ];
-  return { ...cell, kind: isWrong ? 'conflict' : cell.kind, marks };
+  return { ...cell, note, kind: isWrong ? 'conflict' : cell.kind, marks };
 }
 
-function shortCell(entry: Entry, hasStar: boolean): Cell {
+function shortCell({ commentary }: LiveRun, entry: Entry, hasStar: boolean): Cell {
   const proposalValue = clientValue(entry.proposalValue);
   const marks = proposalValue === NO_OP ? ['no-op'] : [];
+  if (commentary.submissions.has(entry.proposalValue)) marks.push('submitted');
   return { ...entryCell({ ...entry, proposalValue }, hasStar), marks };
 }
 
 /** The new leader's own entries change at once, so only this row shows what it has decided from. */
-function reportRow(
-  { commentary: { takeover } }: LiveRun,
-  slots: readonly Slot[],
-  isBrief: boolean,
-): Row {
+function reportRow(run: LiveRun, slots: readonly Slot[], isBrief: boolean): Row {
+  const { takeover } = run.commentary;
   const finished = takeover === null ? [] : slotsToFinish(takeover);
   const cells = slots.map((slot): Cell => {
     if (takeover === null || !finished.includes(slot)) return BLANK;
     const entry = reportedIn(slot, takeover);
-    if (entry !== undefined) return shortCell(entry, false);
+    if (entry !== undefined) return shortCell(run, entry, false);
     return { kind: 'asked', values: [], note: 'nothing' };
   });
   const name = isBrief ? 'Reported' : `Reported to ${takeover?.proposalId.uid}`;

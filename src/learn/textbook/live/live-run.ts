@@ -221,8 +221,7 @@ export class LiveRun extends SimulatedServers<LogReplica> {
     if (!this.isRunning(uid)) return;
     this.#submitCount += 1;
     const request = { requestId: `${READER}-${this.#submitCount}`, value };
-    this.commentary.tellSubmit(uid, request);
-    this.#request(READER, uid, request);
+    this.commentary.tellSubmit(uid, request, () => this.#request(READER, uid, request));
   }
 
   #request(client: ClientAddress, uid: Uid, request: LiveRequest): void {

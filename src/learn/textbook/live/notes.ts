@@ -4,6 +4,7 @@ import { formatList } from '../../../trace/printable.ts';
 import { formatId } from '../../../trace/text-providers.ts';
 import type { Packet } from '../cluster.ts';
 import { formatCommand } from '../harm.ts';
+import type { Harm } from '../run-checks.ts';
 import { type Command, type Entry, NO_OP, type Slot } from '../textbook-log.ts';
 import { slotOf } from './traffic.ts';
 
@@ -15,6 +16,7 @@ export const TOPICS = [
   'gap',
   'gap closed',
   'replaced',
+  'fate',
   'campaign',
   'step down',
   'outbid',
@@ -254,9 +256,35 @@ export function answer(uid: Uid, value: string, slot: Slot): Note {
   };
 }
 
+export function violation({ message, slot }: Harm): Note {
+  const detail = 'That cannot happen while the servers follow every rule.';
+  return { topic: 'violation', sentence: message, detail, slot };
+}
+
 /** Returns the note for a move of the reader or of a script. */
 export function action(sentence: string, detail: string, subject: Partial<Note> = {}): Note {
   return { topic: 'action', sentence, detail, ...subject };
+}
+
+/** `slot` is null if the command must wait. `hasChance` says that the leader can reach a quorum. */
+export function submitted(uid: Uid, value: string, slot: Slot | null, hasChance: boolean): Note {
+  if (slot === null) {
+    const detail = `${uid} has too many open slots to propose it yet.`;
+    return action(`${uid} gets the command "${value}".`, detail, { uid });
+  }
+  const detail = hasChance
+    ? 'It sends an accept to every server, and waits for a quorum.'
+    : `${uid} cannot reach a quorum, so the command stays undecided for now.`;
+  return action(`${uid} proposes "${value}" in slot ${slot}.`, detail, { uid, slot });
+}
+
+/** `down` are the servers at the ends of these connections that do not run. */
+export function healed(uid: Uid, peers: readonly Uid[], down: readonly Uid[]): Note {
+  const [connection, works] =
+    peers.length === 1 ? ['connection', 'works'] : ['connections', 'work'];
+  const sentence = `${uid}’s ${connection} to ${formatList(peers)} ${works} again.`;
+  const stillDown = `But ${formatList(down)} ${down.length === 1 ? 'is' : 'are'} still down.`;
+  return action(sentence, down.length === 0 ? 'The messages that were lost stay lost.' : stillDown);
 }
 
 export function dropped({ from, to, message }: Packet): Note {

@@ -20,6 +20,7 @@ const READING_MS: Partial<Record<Topic, number>> = {
   gap: 2_500,
   'gap closed': 3_000,
   replaced: 3_000,
+  fate: 3_500,
   campaign: 2_000,
   'step down': 2_500,
   outbid: 2_500,
@@ -59,6 +60,11 @@ export class LiveSession {
   get isFull(): boolean {
     const { lastSlot, nowMs } = this.run;
     return lastSlot >= LAST_SLOT || nowMs >= MAX_RUN_MS || this.#playedCount >= MAX_MOVES;
+  }
+
+  /** Whether the reader has seen a later time than this one. */
+  get hasGoneBack(): boolean {
+    return this.run.nowMs < this.furthest.nowMs;
   }
 
   /** Whether the run is slowed down for a note, or sped up to an election. */

@@ -3,17 +3,21 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { formatCommand } from '../../../../src/learn/textbook/harm.ts';
 import { type Action, parseAction } from '../../../../src/learn/textbook/live/action.ts';
+import type { Fate } from '../../../../src/learn/textbook/live/fates.ts';
 import type { LiveRun } from '../../../../src/learn/textbook/live/live-run.ts';
 import type { Note } from '../../../../src/learn/textbook/live/notes.ts';
 import { formatSavedRun, parseSavedRun } from '../../../../src/learn/textbook/live/saved-run.ts';
 import { LiveSession } from '../../../../src/learn/textbook/live/session.ts';
 import { slotOf } from '../../../../src/learn/textbook/live/traffic.ts';
+import { clientValue } from '../../../../src/learn/textbook/log-clients.ts';
 import { NO_OP } from '../../../../src/learn/textbook/textbook-log.ts';
 import { Random } from '../../../../src/simulator/world/random.ts';
 import { sample, seeds } from '../../../support/seeds.ts';
 import { loadBrokenServers, stateOf } from './support.ts';
 
 const MOVES_PER_RUN = 40;
+/** Time enough for an election, and for the client to use every slot that is open. */
+const ENDING_MS = 20_000;
 const ALWAYS_REACHED = [
   'no-op',
   'gap',
@@ -23,9 +27,13 @@ const ALWAYS_REACHED = [
   'replaced',
   'outbid',
   'answer',
+  'undecided',
+  'chosen',
+  'lost',
 ];
 
 function pickAction(random: Random, run: LiveRun): Action {
+  const value = `you${run.commentary.submissions.fates.length}`;
   const uid = random.pick(run.uids);
   const peer = random.pick(run.uids.filter((other) => other !== uid));
   const leader = run.leader ?? uid;
@@ -42,7 +50,7 @@ function pickAction(random: Random, run: LiveRun): Action {
       `elect ${uid}`,
       `elect ${peer}`,
     ],
-    ...[`submit ${uid} you${random.below(999)}`, `submit ${leader} you${random.below(999)}`],
+    ...[`submit ${uid} ${value}`, `submit ${leader} ${value}`],
     `lose ${leader} ${run.lastSlot + 1} 1500`,
     drops.length > 0 ? random.pick(drops) : 'client on',
     random.chance(0.3) ? 'client off' : 'client on',
@@ -69,6 +77,7 @@ function checkNote({ sentence, detail }: Note, run: LiveRun): void {
         return !ledger.decisions.some((one) => one.slot === Number(slot) && isEarlier(one.id));
       },
     ],
+    [/(\w) (?:is|are) still down/, (uid) => !run.isRunning(uid)],
     [/Such a value may be chosen/, () => true],
   ];
   let unchecked = `${sentence} ${detail}`;
@@ -88,7 +97,44 @@ function checkNote({ sentence, detail }: Note, run: LiveRun): void {
     assert.equal(run.server(uid).acceptor.entries[Number(slot)]?.proposalValue, NO_OP);
 }
 
-test('random moves cause no false sentence and no violation, and a reload changes nothing', async () => {
+/**
+ * Asserts that each submitted command has the fate that the disks give it, and that a chosen or lost
+ * command stays so. `ends` has those of the earlier checks.
+ */
+function checkFates(run: LiveRun, ends: Map<string, string>): void {
+  const { ledger } = run.checks;
+  const { fates } = run.commentary.submissions;
+  for (const { value, state, slot = 0, sentence } of fates) {
+    const isOurs = (command = '') => clientValue(command) === value;
+    const isChosen = ledger.decisions.some((decision) => isOurs(decision.value));
+    const holders = run.uids.filter((uid) =>
+      isOurs(run.server(uid).acceptor.entries[slot]?.proposalValue),
+    );
+    assert.equal(state === 'chosen', isChosen, sentence);
+    assert.equal(state, ends.get(value) ?? state, sentence);
+    if (state === 'chosen' || state === 'lost') ends.set(value, state);
+    if (state !== 'undecided') continue;
+    assert.deepEqual([ledger.valuesIn(slot), sentence.match(/\b[A-E]\b/g) ?? []], [[], holders]);
+  }
+}
+
+/** Ends the faults, and asserts that each command is then decided, and that a sentence has said so. */
+function checkEnding(session: LiveSession): void {
+  const { run } = session;
+  for (const uid of run.uids)
+    for (const verb of ['restart', 'reconnect'] as const) session.act({ verb, uid });
+  session.act({ verb: 'client', isOn: true });
+  const { notes, submissions } = run.commentary;
+  const isUntold = ({ value }: Fate) => {
+    const end = new RegExp(`"${value}" is (?:chosen|lost)|refuses "${value}"`);
+    return !notes.some(({ sentence }) => end.test(sentence));
+  };
+  const endMs = run.nowMs + ENDING_MS;
+  while (submissions.fates.some(isUntold) && run.nowMs < endMs) session.seek(run.nowMs + 100);
+  assert.deepEqual(submissions.fates.filter(isUntold), []);
+}
+
+test('random moves cause no false sentence or violation, each command’s fate is told, and a reload changes nothing', async () => {
   const broken = await loadBrokenServers();
   const reached = new Set<string>();
   // `NEW_SEEDS=1` runs all of these seeds, and as many new ones.
@@ -96,6 +142,7 @@ test('random moves cause no false sentence and no violation, and a reload change
     const random = new Random('live log', seed);
     const start = parseSavedRun(`v1/servers:${random.pick([3, 5])}/0:elect:A/at:0ms`);
     const session = new LiveSession(start, broken);
+    const ends = new Map<string, string>();
     /** Moves in time or acts, and checks the new notes. */
     const perform = (move: () => void) => {
       const noteCount = session.run.commentary.notes.length;
@@ -105,6 +152,8 @@ test('random moves cause no false sentence and no violation, and a reload change
         assert.doesNotMatch(note.topic, /misstep|violation|harm/, note.sentence);
         checkNote(note, session.run);
       }
+      checkFates(session.run, ends);
+      for (const { state } of session.run.commentary.submissions.fates) reached.add(state);
     };
     try {
       for (let count = 0; count < MOVES_PER_RUN; count += 1) {
@@ -113,9 +162,16 @@ test('random moves cause no false sentence and no violation, and a reload change
         while (session.run.nowMs < endMs) {
           perform(() => session.seek(Math.min(endMs, Math.ceil(session.run.nextAtMs))));
         }
-        if (random.chance(0.05)) session.seek(session.run.nowMs * random.between(0.7, 1));
-        perform(() => session.act(pickAction(random, session.run)));
+        if (random.chance(0.05)) {
+          session.seek(session.run.nowMs * random.between(0.7, 1));
+          ends.clear();
+        }
+        const action = pickAction(random, session.run);
+        perform(() => session.act(action));
+        if (action.verb !== 'submit' || !session.run.isRunning(action.uid)) continue;
+        assert.equal(session.run.commentary.submissions.fates.at(-1)?.value, action.value);
       }
+      checkEnding(session);
       assert.equal(session.run.commentary.violation, null);
       const reloaded = new LiveSession(parseSavedRun(formatSavedRun(session.saved)), broken);
       assert.deepEqual(stateOf(reloaded.run), stateOf(session.run));

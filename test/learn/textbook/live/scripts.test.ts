@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { drawLiveGrid } from '../../../../src/learn/textbook/live/live-grid.ts';
 import { RULE_NAMES, RULES } from '../../../../src/learn/textbook/live/rules.ts';
 import {
   MOMENTS,
@@ -83,6 +84,43 @@ for (const rule of RULE_NAMES) {
     );
   });
 }
+
+/** Returns each server's cell in a slot, as text. A cross marks a conflict. */
+function columnOf({ run }: LiveSession, slot: number): string[] {
+  const rows = drawLiveGrid(run, run.lastSlot, false).rows.filter(({ isServer }) => isServer);
+  return rows.map(({ cells }) => {
+    const { kind, values, note } = cells[slot - 1] ?? assert.fail();
+    return `${kind === 'conflict' ? '✗ ' : ''}${values} ${note}`;
+  });
+}
+
+test('the grid shows a vote that differs from what its server has learned as both', async () => {
+  const session = await playToPoint(withoutRule('one-promise'));
+  assert.deepEqual(columnOf(session, 2), ['✗ pear 1.A ★', '✗ fig ★ pear', '✗ fig 2.C ★']);
+});
+
+test('the grid shows the order of applying, once a server has left that of the slots', async () => {
+  const session = await playToPoint(withoutRule('slot-order'));
+  assert.deepEqual(columnOf(session, 1), ['✗ plum 2nd ★', 'plum 1st ★', 'plum 1st ★']);
+});
+
+test('a stuck log stays the alarm after a move, until a leader proposes in the gap', async () => {
+  const session = await playToPoint(withoutRule('no-op'));
+  const play = (action: Parameters<LiveSession['act']>[0]) => {
+    session.act(action);
+    session.seek(session.run.nowMs + 600);
+    return session.run.commentary.alarm?.sentence ?? 'none';
+  };
+  assert.match(play({ verb: 'submit', uid: 'B', value: 'fig' }), /stuck/);
+  assert.match(play({ verb: 'restart', uid: 'A' }), /stuck/);
+  assert.equal(play({ verb: 'elect', uid: 'A' }), 'none');
+});
+
+test('a disagreement stays the alarm, in the past tense once a witness has died', async () => {
+  const session = await playToPoint(withoutRule('adopt'));
+  session.act({ verb: 'kill', uid: 'A' });
+  assert.match(session.run.commentary.alarm?.sentence ?? '', /disagreed about slot 1: A had/);
+});
 
 test('every script that the manual lists exists', async () => {
   const manual = readFileSync(projectUrl('src/docs/playground.adoc'), 'utf8');

@@ -9,13 +9,10 @@ import {
 } from '../../../../src/learn/textbook/live/saved-run.ts';
 import { LiveSession } from '../../../../src/learn/textbook/live/session.ts';
 import { MAX_SLOTS } from '../../../../src/learn/textbook/log-clients.ts';
-import { loadBrokenServers, stateOf } from './support.ts';
-
-const open = async (moves: string) =>
-  new LiveSession(parseSavedRun(`v1/servers:3/0:elect:A/${moves}`), await loadBrokenServers());
+import { loadBrokenServers, openRun, stateOf } from './support.ts';
 
 test('LiveSession keeps later moves when it goes back, until the reader acts', async () => {
-  const session = await open('900:kill:B/at:1000ms');
+  const session = await openRun('900:kill:B/at:1000ms');
   const before = stateOf(session.run);
   session.seek(500);
   assert.ok(session.run.isRunning('B'));
@@ -28,7 +25,7 @@ test('LiveSession keeps later moves when it goes back, until the reader acts', a
 });
 
 test('a step skips heartbeats, and a step back undoes it', async () => {
-  const session = await open('0:client:off/600:submit:A:fig/at:400ms');
+  const session = await openRun('0:client:off/600:submit:A:fig/at:400ms');
   const times = [1, 2, 3].map(() => {
     session.stepForward();
     return session.run.nowMs;
@@ -38,7 +35,7 @@ test('a step skips heartbeats, and a step back undoes it', async () => {
 });
 
 test('a repeated accept is a dot, unless the first one was dropped', async () => {
-  const { run } = await open('0:client:off/490:submit:A:fig/495:drop:A:B:accept:1/at:570ms');
+  const { run } = await openRun('0:client:off/490:submit:A:fig/495:drop:A:B:accept:1/at:570ms');
   const labelled = bundleFlights(run, false).filter(({ label }) => label !== '');
   assert.deepEqual(
     labelled.map(({ to, label, flights }) => `${to} ${label} ${flights[0].sentAtMs}`),
@@ -51,17 +48,18 @@ for (const [moves, expected] of [
   ['700:isolate:A/800:kill:B/at:800ms', /^B dies.*No server can reach a quorum/],
   ['700:kill:A/at:700ms', /^The leader A dies.*Its heartbeats stop/],
   ['700:isolate:A/5500:kill:A/at:5500ms', /^A dies.*The others can go on/],
+  ['700:kill:C/700:isolate:B/800:reconnect:B/at:800ms', /work again. But C is still down/],
   ['700:elect:B/at:700ms', /timer is cut short. A promise is a vote/],
   ['700:kill:A/700:kill:B/at:6000ms', /timer has run out. C cannot reach a quorum/],
 ] as const) {
   test(`the note after ${moves} takes the cuts and the other servers into account`, async () => {
-    const { sentence, detail } = (await open(moves)).run.commentary.latest;
+    const { sentence, detail } = (await openRun(moves)).run.commentary.latest;
     assert.match(`${sentence} ${detail}`, expected);
   });
 }
 
 test('a busy run ends before the log is full, and its sequel has the same faults', async () => {
-  const session = await open('0:kill:C/0:cut:B:C/at:0ms');
+  const session = await openRun('0:kill:C/0:cut:B:C/at:0ms');
   while (!session.isFull) session.play(1_000);
   assert.ok(session.run.lastSlot < MAX_SLOTS && session.run.nowMs < MAX_RUN_MS);
   const { run } = new LiveSession({ ...session.sequel, nowMs: 400 }, await loadBrokenServers());
@@ -72,7 +70,7 @@ test('a busy run ends before the log is full, and its sequel has the same faults
 });
 
 test('a run without a quorum ends at the time limit', async () => {
-  const session = await open('0:kill:B/0:kill:C/at:0ms');
+  const session = await openRun('0:kill:B/0:kill:C/at:0ms');
   while (!session.isFull) session.play(10_000);
   assert.equal(session.run.nowMs, MAX_RUN_MS);
 });

@@ -19,9 +19,15 @@ const BRIEF_GRID = { headingPx: 70, slotPx: 47, maxSlots: 7 };
 const MIN_WIDE_GRID_PX = 560;
 const MIN_WIDE_STAGE_HEIGHT_PX = 240;
 const SLIDE_MS = 250;
-const TEMPO_LABELS = { paused: 'paused', slow: 'slow motion', normal: '', hurried: 'fast forward' };
+const TEMPO_LABELS = {
+  paused: 'paused',
+  held: 'held until you tab on',
+  slow: 'slow motion',
+  normal: '',
+  hurried: 'fast forward',
+};
 
-type Tempo = keyof typeof TEMPO_LABELS;
+export type Tempo = keyof typeof TEMPO_LABELS;
 
 export class ClusterView {
   readonly #page: Actor;
@@ -40,6 +46,10 @@ export class ClusterView {
   constructor(page: Actor) {
     this.#page = page;
     this.#messages = new TravellingMessages((bundle) => messageHandlers(page, bundle));
+  }
+
+  get isKeyboardAtMessage(): boolean {
+    return this.#messages.hasKeyboardFocus;
   }
 
   /** Fills the frame's stage and aside, and draws all anew. */

@@ -1,11 +1,13 @@
 /// <reference lib="dom" />
 /** The bars of buttons of the live log: what to show at the top, and time and faults below. */
+import type { Uid } from '../../../../composable-paxos.ts';
 import { bookLinkView, isEmbedded } from '../../../playground/page/book.ts';
 import { SPEEDS } from '../../../playground/time/playback.ts';
 import { type Lane, type LaneState, TimelineView } from '../../../playground/time/timeline-view.ts';
 import { button, select, toggleTheme } from '../../../playground/ui/controls.ts';
 import { type MenuEntry, openMenu } from '../../../playground/ui/dialogs.ts';
 import { type Child, h } from '../../../playground/ui/dom.ts';
+import type { ServerVerb } from '../action.ts';
 import type { LiveRun, Role } from '../live-run.ts';
 import { RULE_NAMES, RULES } from '../rules.ts';
 import type { Setup } from '../saved-run.ts';
@@ -19,6 +21,8 @@ export interface Controlled extends Actor {
   readonly isPlaying: boolean;
   /** The name of the script that is playing, or has just ended; else null. */
   readonly script: string | null;
+  /** Whether a script has replaced a run with the reader's moves. */
+  readonly hasReplacedRun: boolean;
   speed: number;
   togglePlay(): void;
   /** Pauses, and moves in time. */
@@ -27,10 +31,12 @@ export interface Controlled extends Actor {
   beginWith(serverCount: Setup['serverCount']): void;
   /** Replays the run on servers that have all rules. */
   restoreRule(): void;
+  returnToReplacedRun(): void;
   share(): void;
   openInNewTab(): void;
 }
 
+export const LIVE_TITLE = 'Multi-Paxos, live';
 /** The simulated time between two positions of the timeline. */
 const MOMENT_MS = 50;
 const LANE_STATES: Readonly<Record<Role, LaneState>> = {
@@ -65,7 +71,9 @@ export function headerView(page: Controlled): (Node | null)[] {
       { label: 'Lessons', act: () => location.assign('#lessons') },
       { label: 'Light or dark', act: toggleTheme },
     ];
+    const back = { label: 'Back to your own run', act: () => page.returnToReplacedRun() };
     return [
+      ...(page.hasReplacedRun ? [back] : []),
       { label: 'Start again', act: () => page.showScript(OPENING_NAME) },
       resize,
       {
@@ -79,7 +87,7 @@ export function headerView(page: Controlled): (Node | null)[] {
     ];
   };
   return [
-    h('h1', 'Multi-Paxos, live'),
+    h('h1', LIVE_TITLE),
     h(
       'div.buttons.moments',
       { role: 'group', 'aria-label': 'classic moments' },
@@ -101,7 +109,9 @@ export class StepsBar {
   readonly elements: readonly Node[];
   readonly #page: Controlled;
   readonly #play: HTMLElement;
+  readonly #submit: HTMLElement;
   readonly #kill: HTMLElement;
+  readonly #restart: HTMLElement;
   readonly #timeline: TimelineView;
   /** What the timeline shows. Most frames change none of it. */
   #shown: readonly unknown[] = [];
@@ -109,7 +119,11 @@ export class StepsBar {
   constructor(page: Controlled) {
     this.#page = page;
     this.#play = button('', 'live-play', () => page.togglePlay(), { title: 'space' });
-    this.#kill = button('', 'live-kill', () => this.#killOrRestart(), { class: 'danger' });
+    const title = 'Submit a command to the leader';
+    this.#submit = button('Submit', 'live-submit', () => this.#submitCommand(), { title });
+    const kill = () => this.#act('kill', page.run.leader);
+    this.#kill = button('Kill the leader', 'live-kill', kill, { class: 'danger' });
+    this.#restart = button('', 'live-restart', () => this.#act('restart', findDown(page.run)));
     this.#timeline = new TimelineView((index) =>
       page.travel((session) => session.seek(index * MOMENT_MS)),
     );
@@ -119,8 +133,6 @@ export class StepsBar {
       button(label, `live-${name}`, () => page.travel(move), { title: `${name} arrow` });
     const speeds = SPEEDS.map((speed) => [`${speed}`, `${speed}×`] as const);
     const rulesHeading = h('div.fields', h('h2', 'Play a run without the rule:'));
-    const submit = () =>
-      page.submit(page.run.leader ?? page.run.uids.find((uid) => page.run.isRunning(uid)) ?? 'A');
     this.elements = [
       h(
         'div.buttons.time',
@@ -134,8 +146,9 @@ export class StepsBar {
       ),
       h(
         'div.buttons.faults',
-        button('Submit', 'live-submit', submit, { title: 'Submit a command to the leader' }),
+        this.#submit,
         this.#kill,
+        this.#restart,
         menuButton('Remove a rule', 'live-rules', () => this.#listRules(), rulesHeading),
       ),
     ];
@@ -146,9 +159,12 @@ export class StepsBar {
     const { run, furthest } = session;
     setText(this.#play, isPlaying ? 'Pause' : 'Play');
     this.#play.className = isPlaying ? 'main' : 'main strong';
-    const down = this.#findServerToRestart();
-    setText(this.#kill, down === undefined ? 'Kill the leader' : `Restart ${down}`);
-    this.#kill.ariaDisabled = String(down === undefined && run.leader === null);
+    const down = findDown(run);
+    this.#submit.ariaDisabled = String(findRecipient(run) === null);
+    this.#kill.ariaDisabled = String(run.leader === null);
+    this.#kill.dataset['meaning'] = `kill ${run.leader}`; // an old leader may be next
+    this.#restart.ariaDisabled = String(down === null);
+    setText(this.#restart, down === null ? 'Restart' : `Restart ${down}`);
     const count = Math.floor(furthest.nowMs / MOMENT_MS) + 1;
     const index = Math.floor(run.nowMs / MOMENT_MS);
     const shown = [furthest, count, furthest.roleChanges.length, index];
@@ -157,17 +173,13 @@ export class StepsBar {
     this.#timeline.render(buildLanes(furthest, count), index, run.nowMs);
   }
 
-  /** While no server leads, the button that kills the leader restarts a server instead. */
-  #findServerToRestart(): string | undefined {
-    const { run } = this.#page;
-    return run.leader === null ? run.uids.find((uid) => !run.isRunning(uid)) : undefined;
+  #submitCommand(): void {
+    const uid = findRecipient(this.#page.run);
+    if (uid !== null) this.#page.submit(uid);
   }
 
-  #killOrRestart(): void {
-    const { leader } = this.#page.run;
-    const down = this.#findServerToRestart();
-    if (leader !== null) this.#page.act({ verb: 'kill', uid: leader });
-    else if (down !== undefined) this.#page.act({ verb: 'restart', uid: down });
+  #act(verb: ServerVerb, uid: Uid | null): void {
+    if (uid !== null) this.#page.act({ verb, uid });
   }
 
   #listRules(): MenuEntry[] {
@@ -178,6 +190,15 @@ export class StepsBar {
     const restore = { label: 'Or put the rule back, and replay', act: () => page.restoreRule() };
     return page.session.setup.without === null ? entries : [...entries, restore];
   }
+}
+
+/** Returns the leader, or else any running server, which will refuse a command. */
+function findRecipient(run: LiveRun): Uid | null {
+  return run.leader ?? run.uids.find((uid) => run.isRunning(uid)) ?? null;
+}
+
+function findDown(run: LiveRun): Uid | null {
+  return run.uids.find((uid) => !run.isRunning(uid)) ?? null;
 }
 
 function setText(element: HTMLElement, text: string): void {

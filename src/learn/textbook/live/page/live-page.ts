@@ -27,14 +27,17 @@ import {
 } from '../saved-run.ts';
 import { OPENING_NAME, runOfScript, type ScriptedRun } from '../scripts.ts';
 import { LiveSession } from '../session.ts';
-import { ClusterView } from './cluster-view.ts';
+import { ClusterView, type Tempo } from './cluster-view.ts';
 import { type Controlled, headerView, StepsBar } from './controls.ts';
+import { FatesView } from './fates-view.ts';
 
 /** The page's `data-mode`. */
 export const LIVE_MODE = 'live';
 
 const EMPTY_RUN: SavedRun = { serverCount: 3, without: null, moves: [], nowMs: 0 };
 const NEW_LOG = 'This teaching log has no snapshots, so the page has begun a new one.';
+/** A run plays by itself only once the reader has had this much of its grid in view. */
+const MIN_VISIBLE_GRID = 0.8;
 
 /** What the page needs from the router. */
 export interface LivePageCallbacks {
@@ -48,13 +51,20 @@ export class LivePage implements Controlled {
   session: LiveSession;
   script: string | null = null;
   /** What the URL holds. It changes only once the reader has done something. */
-  place: Place = { topic: LIVE_MODE, content: LIVE_MODE };
+  place: Place = { topic: `${LIVE_MODE} 0`, content: LIVE_MODE };
   readonly #broken: BrokenServers;
   readonly #callbacks: LivePageCallbacks;
   readonly #loop = new FrameLoop(elementById('page'), (realMs) => this.#playFrame(realMs));
   readonly #cluster = new ClusterView(this);
   readonly #steps = new StepsBar(this);
+  readonly #fates = new FatesView();
   #pauseAtMs: number | null = null;
+  /** Whether this run has moves of the reader. */
+  #hasOwnMoves = false;
+  #replacedRun: SavedRun | null = null;
+  /** Counts the replaced runs. Each keeps its entry in the browser's history. */
+  #replacedCount = 0;
+  #hasSeenGrid = false;
   /** Whether the reader has used any control since the page was opened. */
   #isTouched = false;
   #isPointerDown = false;
@@ -72,6 +82,12 @@ export class LivePage implements Controlled {
     for (const type of ['pointerup', 'pointercancel', 'blur'] as const) {
       addEventListener(type, () => setTimeout(() => (this.#isPointerDown = false)));
     }
+    const noteGrid = (entries: IntersectionObserverEntry[]) => {
+      this.#hasSeenGrid ||= entries.some((entry) => entry.intersectionRatio >= MIN_VISIBLE_GRID);
+    };
+    new IntersectionObserver(noteGrid, { threshold: MIN_VISIBLE_GRID }).observe(
+      elementById('aside'),
+    );
   }
 
   get run(): LiveRun {
@@ -82,6 +98,10 @@ export class LivePage implements Controlled {
     return this.#loop.isPlaying;
   }
 
+  get hasReplacedRun(): boolean {
+    return this.#replacedRun !== null;
+  }
+
   set speed(speed: number) {
     this.#loop.speed = speed;
   }
@@ -89,9 +109,10 @@ export class LivePage implements Controlled {
   /** Opens the text after `#live=`. A script plays, and a saved run waits where it was. */
   open(text: string): void {
     this.#isTouched = false;
-    this.place = { topic: LIVE_MODE, content: text === '' ? LIVE_MODE : `${LIVE_MODE}=${text}` };
+    this.#hasOwnMoves = false;
+    this.place = { ...this.place, content: text === '' ? LIVE_MODE : `${LIVE_MODE}=${text}` };
     try {
-      if (isSavedRun(text)) this.#begin({ ...parseSavedRun(text), pauseAtMs: null }, null, false);
+      if (isSavedRun(text)) this.#resume(parseSavedRun(text));
       else this.#beginScript(text, 3);
     } catch (error) {
       this.#begin(
@@ -112,6 +133,8 @@ export class LivePage implements Controlled {
       elementById('page').className = `live servers-${this.session.setup.serverCount}`;
       const steps = elementById('steps');
       if (!steps.hasChildNodes()) replaceContent(steps, ...this.#steps.elements);
+      const prompt = elementById('prompt');
+      if (!prompt.hasChildNodes()) replaceContent(prompt, this.#fates.element);
       this.#updateBars();
       this.#cluster.render(this.#tempo);
     });
@@ -140,16 +163,20 @@ export class LivePage implements Controlled {
 
   act(action: Action): void {
     this.script = this.#pauseAtMs = null;
+    this.#hasOwnMoves = true;
     this.session.act(action);
     this.#afterInput();
   }
 
   submit(uid: Uid): void {
-    const count = this.session.saved.moves.filter(({ action }) => action.verb === 'submit').length;
-    const action: Action = { verb: 'submit', uid, value: `you${count + 1}` };
-    if (this.script !== OPENING_NAME) return this.act(action);
+    const used = new Set(this.run.commentary.submissions.fates.map(({ value }) => value));
+    let number = 1;
+    while (used.has(`you${number}`)) number += 1;
+    const action: Action = { verb: 'submit', uid, value: `you${number}` };
+    if (this.script !== OPENING_NAME || this.session.hasGoneBack) return this.act(action);
     // A first visitor who tries this button should still get to see the takeover.
     this.session.insert(action);
+    this.#hasOwnMoves = true;
     this.#afterInput();
   }
 
@@ -173,6 +200,15 @@ export class LivePage implements Controlled {
     this.#afterInput();
   }
 
+  returnToReplacedRun(): void {
+    const run = this.#replacedRun;
+    if (run === null) return;
+    this.#replacedRun = null;
+    this.#putRunAside();
+    this.#resume(run);
+    this.#afterInput();
+  }
+
   share(): void {
     this.travel(() => {});
     void this.#callbacks.readUrl().then(openShareDialog);
@@ -184,7 +220,22 @@ export class LivePage implements Controlled {
   }
 
   #beginScript(name: string, serverCount: Setup['serverCount']): void {
-    this.#play(runOfScript(name, serverCount, this.#broken), name);
+    const run = runOfScript(name, serverCount, this.#broken);
+    this.#putRunAside();
+    this.#play(run, name);
+  }
+
+  /** Keeps the way back to a run with the reader's moves, before another run takes its place. */
+  #putRunAside(): void {
+    if (!this.#hasOwnMoves) return;
+    this.#hasOwnMoves = false;
+    this.#replacedRun = this.session.saved;
+    this.#replacedCount += 1;
+  }
+
+  #resume(run: SavedRun): void {
+    this.#begin({ ...run, pauseAtMs: null }, null, false);
+    this.#hasOwnMoves = true;
   }
 
   /** Plays a run up to its pause. A reader who prefers reduced motion gets there at once. */
@@ -204,8 +255,11 @@ export class LivePage implements Controlled {
 
   #playFrame(realMs: number): void {
     if (this.#isPointerDown || document.querySelector('dialog[open]') !== null) return;
+    if (!this.#hasSeenGrid && !this.#isTouched) return;
+    if (this.#cluster.isKeyboardAtMessage) return this.#update();
     const { session, run } = this;
     if (session.isFull) {
+      this.#putRunAside();
       const sequel = this.#isTouched ? session.sequel : runOfScript(OPENING_NAME, 3, this.#broken);
       this.#begin({ ...sequel, pauseAtMs: null }, null, true, NEW_LOG);
       return this.#record();
@@ -233,7 +287,7 @@ export class LivePage implements Controlled {
   #record(): void {
     if (!this.#isTouched) return;
     this.place = {
-      topic: LIVE_MODE,
+      topic: `${LIVE_MODE} ${this.#replacedCount}`,
       content: `${LIVE_MODE}=${formatSavedRun(this.session.saved)}`,
     };
     this.#callbacks.shown();
@@ -244,27 +298,35 @@ export class LivePage implements Controlled {
     this.#cluster.update(this.#tempo);
   }
 
-  get #tempo(): LiveSession['tempo'] | 'paused' {
-    return this.isPlaying ? this.session.tempo : 'paused';
+  get #tempo(): Tempo {
+    if (!this.isPlaying) return 'paused';
+    return this.#cluster.isKeyboardAtMessage ? 'held' : this.session.tempo;
   }
 
   #updateBars(): void {
     const { setup } = this.session;
     replaceContentIfChanged(elementById('top'), [setup, this.script], () => headerView(this));
     this.#steps.update();
+    this.#fates.update(this.run);
     const text = elementById('text');
     // A screen reader could not keep up with automatic play.
     const politeness = this.isPlaying ? 'off' : 'polite';
     if (text.ariaLive !== politeness) text.ariaLive = politeness;
-    const note = this.run.commentary.latest;
+    const { latest, alarm } = this.run.commentary;
+    const { topic, sentence } = alarm ?? latest;
     const rule = setup.without === null ? null : RULES[setup.without];
-    const isEffect = rule !== null && (note.topic === 'harm' || note.topic === 'violation');
-    const detail = isEffect ? rule.effect : note.detail;
+    // An alarm stays, and what happens after it takes the place of its explanation.
+    const isAlarm = latest.topic === 'harm' || latest.topic === 'violation';
+    let { detail } = latest;
+    if (alarm !== null) detail = isAlarm ? (rule?.effect ?? detail) : latest.sentence;
     const render = () => [
       rule !== null && h('p.removed-rule', h('b', 'Rule removed: '), rule.title),
-      h('p.sentence', { 'data-topic': note.topic }, colouredTextView(EMPTY_SCENE, note.sentence)),
-      this.#notice === '' ? h('p.detail', detail) : h('p.notice', this.#notice),
+      h('p.sentence', { 'data-topic': topic }, colouredTextView(EMPTY_SCENE, sentence)),
+      this.#notice === ''
+        ? h('p.detail', colouredTextView(EMPTY_SCENE, detail))
+        : h('p.notice', this.#notice),
     ];
-    replaceContentIfChanged(text, [note, this.#notice], render, () => scrollTextTo(null));
+    const shown = [rule, sentence, detail, this.#notice];
+    replaceContentIfChanged(text, shown, render, () => scrollTextTo(null));
   }
 }

@@ -1,0 +1,93 @@
+/** Follows each submitted command of a live run, from its server to its fate. */
+import type { Uid } from '../../../composable-paxos.ts';
+import type { Packet } from '../cluster.ts';
+import type { Ledger } from '../ledger.ts';
+import type { Command, LogServer } from '../textbook-log.ts';
+import type { LiveRequest } from './client.ts';
+import { describeFate, type Fate, type Submission } from './fates.ts';
+
+/** What the submissions read of a run. */
+export interface Disks {
+  readonly uids: readonly Uid[];
+  readonly checks: { readonly ledger: Ledger };
+  server(uid: Uid): LogServer;
+}
+
+export class Submissions {
+  readonly #run: Disks;
+  /** By command, oldest first. */
+  readonly #all = new Map<Command, Submission>();
+  /** The submissions whose end the reader has yet to hear, and whether a delay has been told. */
+  readonly #untold = new Map<Submission, { isDelayTold: boolean }>();
+
+  constructor(run: Disks) {
+    this.#run = run;
+  }
+
+  /** What has become of each command so far, oldest first. */
+  get fates(): Fate[] {
+    return [...this.#all.values()].map((submission) => this.#fateOf(submission));
+  }
+
+  has(command: Command): boolean {
+    return this.#all.has(command);
+  }
+
+  find(requestId: string): Submission | undefined {
+    return [...this.#all.values()].find((submission) => submission.requestId === requestId);
+  }
+
+  add(uid: Uid, request: LiveRequest): Submission {
+    const command = `${request.requestId} ${request.value}`;
+    const start = { slot: null, voters: new Set<Uid>(), reply: 'pending' } as const;
+    const submission: Submission = { ...request, command, uid, ...start };
+    this.#all.set(command, submission);
+    this.#untold.set(submission, { isDelayTold: false });
+    return submission;
+  }
+
+  /** Notes the proposals and votes of a server's turn. A leader accepts what it proposes. */
+  noteTurn(uid: Uid, sent: readonly Packet[]): void {
+    for (const { message } of sent) {
+      if (message.type !== 'accept' && message.type !== 'accepted') continue;
+      const submission = this.#all.get(message.proposalValue);
+      if (submission === undefined) continue;
+      submission.slot = message.slot;
+      submission.voters.add(uid);
+    }
+  }
+
+  /** Notes that a server does not lead, and so will not answer the commands that it has taken. */
+  abandon(uid: Uid): void {
+    for (const submission of this.#all.values()) {
+      if (submission.uid === uid && submission.reply === 'pending') submission.reply = 'abandoned';
+    }
+  }
+
+  /** Returns, once, that a command is chosen or lost, or that its leader has left it undecided. */
+  takeNews(): Fate | null {
+    for (const [submission, told] of this.#untold) {
+      const { slot, reply } = submission;
+      const hasEnded =
+        slot === null ? reply !== 'pending' : this.#run.checks.ledger.valuesIn(slot).length > 0;
+      if (hasEnded) {
+        this.#untold.delete(submission);
+        if (reply !== 'refused') return this.#fateOf(submission); // a refusal is told at once
+      } else if (reply === 'abandoned' && !told.isDelayTold) {
+        told.isDelayTold = true;
+        return this.#fateOf(submission);
+      }
+    }
+    return null;
+  }
+
+  #fateOf(submission: Submission): Fate {
+    const { slot, command } = submission;
+    const { uids, checks } = this.#run;
+    const decisions = checks.ledger.decisions.filter((decision) => decision.slot === slot);
+    const holders = uids.filter((uid) => {
+      return this.#run.server(uid).acceptor.entries[slot ?? 0]?.proposalValue === command;
+    });
+    return describeFate(submission, { decisions, holders });
+  }
+}

@@ -1,0 +1,55 @@
+/** Tests what the live log says about the reader's own commands. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseSavedRun } from '../../../../src/learn/textbook/live/saved-run.ts';
+import { LiveSession } from '../../../../src/learn/textbook/live/session.ts';
+import { WINDOW } from '../../../../src/learn/textbook/log-clients.ts';
+import { readBookFile } from '../../../support/book.ts';
+import { loadBrokenServers, openRun } from './support.ts';
+
+const summariesOf = ({ run }: LiveSession) =>
+  run.commentary.submissions.fates.map(
+    ({ value, state, summary }) => `${value} ${state} ${summary}`,
+  );
+const sentencesOf = ({ run }: LiveSession) =>
+  run.commentary.notes.map(({ sentence }) => sentence).join('\n');
+
+test('a command at a leader that is cut off is undecided, then lost, and then replaced', async () => {
+  const moves = '945:isolate:A/1128:submit:A:you1/4188:submit:B:you2/4899:reconnect:A';
+  const session = await openRun(`${moves}/at:1128ms`);
+  assert.deepEqual(summariesOf(session), ['you1 undecided in slot 10 of A']);
+  assert.match(session.run.commentary.latest.detail, /A cannot reach a quorum/);
+  session.seek(6_000);
+  assert.deepEqual(summariesOf(session), ['you1 lost slot 10 to "nut"', 'you2 chosen in slot 7']);
+  assert.match(
+    sentencesOf(session),
+    /"you2" is chosen.*"you1" is lost.*not apply "you1".*replaces "you1"/s,
+  );
+});
+
+test('a command that gets no slot is lost, if it is refused or its leader dies', async () => {
+  const burst = '/300:submit:A:fig'.repeat(WINDOW);
+  const session = await openRun(
+    `0:client:off/300:isolate:A${burst}/300:submit:A:late/300:submit:B:tea/400:kill:A/at:300ms`,
+  );
+  assert.deepEqual(summariesOf(session).slice(WINDOW), [
+    'late waiting at A',
+    'tea lost as B did not lead',
+  ]);
+  session.seek(400);
+  assert.equal(summariesOf(session)[WINDOW], 'late lost as A stopped leading');
+});
+
+test('the run that chapter 14 links to chooses an unanswered command two leaders later', async () => {
+  const [, text = ''] =
+    /#live=(v1[^[]+)/.exec(readBookFile('src/docs/tutorial/applying.adoc')) ?? [];
+  const session = new LiveSession(parseSavedRun(text), await loadBrokenServers());
+  session.seek(2_500);
+  const { notes, submissions } = session.run.commentary;
+  assert.deepEqual(
+    notes.flatMap(({ topic, uid }) => (topic === 'takeover' ? uid : [])),
+    ['A', 'B', 'C'],
+  );
+  assert.match(sentencesOf(session), /"plum" is undecided.*"plum" is chosen in slot 1/s);
+  assert.match(submissions.fates[0]?.detail ?? '', /under 3\.C\. The client gets no answer/);
+});
