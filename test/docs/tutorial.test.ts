@@ -63,6 +63,12 @@ for (const [label, route] of [
   });
 }
 
+test('both routes have the reader take over a log, run it, and kill its leader', () => {
+  const [onRoutes = ''] = readBookFile('src/docs/tutorial/new-leader.adoc').split('[.route]');
+  assert.match(onRoutes, /^== Your turn$.*^== Run it$.*^== Kill the leader$/ms);
+  assert.match(readBookFile('src/docs/raft.adoc'), /stop 1 of 2:\* go on with link:\S+#game\[/);
+});
+
 /** Terms that the route explains without the usual italics, or uses in their everyday sense. */
 const PLAIN_TERMS = ['five rules', 'lead', 'promise', 'agreement', 'story', 'turn', 'node'];
 
