@@ -54,6 +54,8 @@ jobs:
       - run: npm ci
       - name: Allow the network namespaces in which tests imitate machines
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - name: Install WebKit; the runner has Chrome and Firefox
+        run: sudo apt-get update && sudo apt-get install -y webkit2gtk-driver xvfb
       - run: npm run test:long
         env:
           CHROMIUM: /usr/bin/google-chrome

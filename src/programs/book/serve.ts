@@ -8,7 +8,7 @@ import { LiveSite } from './live-site.ts';
 import { CHANGES_ROUTE } from './site-data.ts';
 
 const PLAIN_TEXT = 'text/plain; charset=utf-8';
-const CONTENT_TYPES: Readonly<Record<string, string>> = {
+export const CONTENT_TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
   '.css': 'text/css; charset=utf-8',
   '.js': 'text/javascript; charset=utf-8',

@@ -63,7 +63,9 @@ export class Site {
     const sections = document.getSections().map((section) => {
       return { id: section.id, title: textOf(section.title ?? '') };
     });
-    return this.#withLayout({ path, title, html, sections, hasCode: context.hasCode });
+    // A page whose code belongs only to a late section can ask for the whole width.
+    const hasCode = context.hasCode && !document.hasAttribute('closed-pane');
+    return this.#withLayout({ path, title, html, sections, hasCode });
   }
 
   async sourcePageHtml(): Promise<string> {

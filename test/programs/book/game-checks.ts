@@ -3,7 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Locator } from 'playwright-core';
 import { GAMES_SCRIPT } from '../../../src/programs/book/site-data.ts';
+import { openPage } from '../../support/browser.ts';
+import { PHONES } from '../../support/clipped-text.ts';
 import { findAccessibilityViolations } from '../../support/playground-page.ts';
+import { doubleTap, TOUCH } from '../../support/touch.ts';
 import type { Open, UrlOf } from './navigation-checks.ts';
 
 const CHAPTER = 'src/docs/tutorial/new-leader.html';
@@ -30,6 +33,13 @@ export function testMissingGame(open: Open, fileUrl: UrlOf): void {
 }
 
 export function testGame(open: Open, fileUrl: UrlOf): void {
+  test('a double tap answers only one question of the game', async (t) => {
+    const page = await openPage(t, { viewport: PHONES[1], reducedMotion: 'reduce', ...TOUCH });
+    await page.goto(fileUrl(CHAPTER));
+    await doubleTap(page.getByRole('button', { name: 'A answers' }));
+    assert.equal(await page.evaluate(`localStorage['paxos-book-game-three-servers']`), 'A answers');
+  });
+
   for (const viewport of [
     { width: 1_440, height: 900 },
     { width: 390, height: 844 },

@@ -53,6 +53,10 @@ export function testNavigation(open: Open, fileUrl: UrlOf): void {
       ['my disk died', /^Replace a disk/],
       ['our disk failed', /^Replace a disk/],
       ['recover disk', /^Replace a disk/],
+      ['my disc died', /^Replace a disk/],
+      ['machine crashde', /^Replace a machine/],
+      ['lost qourum', /^Recover from a lost quorum/],
+      ['add a server', /^Add and remove servers/],
       ['laese', /lease/i],
       ['fsnyc', /fsync/],
     ] as const) {
@@ -66,6 +70,17 @@ export function testNavigation(open: Open, fileUrl: UrlOf): void {
       const { x, y } = mark.getBoundingClientRect();
       return mark.textContent.includes('fsync') && document.elementFromPoint(x + 2, y + 5) === mark;
     })`);
+  });
+
+  test('Recovery has the whole width, and a phone shows the Raft column of both tables', async (t) => {
+    const page = await open(t, fileUrl('src/docs/recovery.html'));
+    assert.equal(await page.isVisible('#book-pane'), false);
+    await page.setViewportSize({ width: 360, height: 640 });
+    await page.goto(fileUrl('src/docs/raft.html'));
+    const isInView = await page.$$eval('th:text-is("Raft")', (heads) =>
+      heads.map((head) => head.getBoundingClientRect().right < innerWidth),
+    );
+    assert.deepEqual(isInView, [true, true]);
   });
 
   test('the file link of a run opens at the quoted lines', async (t) => {

@@ -8,6 +8,7 @@ import { openPage } from '../../support/browser.ts';
 import { findLayoutFaults, PHONES, PROMPTS } from '../../support/clipped-text.ts';
 import { count, goTo, key } from '../../support/playground-page.ts';
 import { sample } from '../../support/seeds.ts';
+import { TOUCH } from '../../support/touch.ts';
 import type { UrlOf } from './navigation-checks.ts';
 
 const TUTORIAL = 'src/docs/tutorial';
@@ -47,13 +48,7 @@ export function testPhones(fileUrl: UrlOf): void {
   for (const viewport of sample(PHONES, 2)) {
     const size = `${viewport.width}×${viewport.height}`;
     test(`at ${size}, no text is clipped, and each task and question is in view`, async (t) => {
-      const options = {
-        viewport,
-        hasTouch: true,
-        isMobile: true,
-        reducedMotion: 'reduce',
-      } as const;
-      const page = await openPage(t, options);
+      const page = await openPage(t, { viewport, ...TOUCH, reducedMotion: 'reduce' });
       const faults: string[] = [];
       const check = async (...[root, walk]: Parameters<typeof findLayoutFaults>) => {
         const where = page.url().replace(/^.*\//, '').slice(0, 50);
@@ -71,7 +66,7 @@ export function testPhones(fileUrl: UrlOf): void {
         if (index >= TAPPED_EXERCISES) continue;
         const news = '.verdict.right, #text:not(:has(.right, .your-move)) .last-move, .your-move';
         await solveByTouch(page, goal, () =>
-          check(body, { inView: `${news}, .server, .tray > *` }),
+          check(body, { inView: `${news}, #text:not(:has(.right)) .task, .server, .tray > *` }),
         );
       }
 

@@ -3,9 +3,12 @@
  * The parts of a documentation page that need a script, such as copy buttons and hyperlinks to
  * source files.
  */
-import { h, selectAll } from './dom.ts';
+import { READY_MESSAGE } from '../../../learn/playground/site-paths.ts';
+import { h, hasModifier, selectAll } from './dom.ts';
 
 const FEEDBACK_MS = 1_500;
+/** An enlarged diagram fills the window. It scrolls if that would make it less than this much larger. */
+const MIN_ENLARGEMENT = 1.5;
 
 export function addCopyButtons(): void {
   for (const listing of selectAll('pre[data-copy]')) {
@@ -57,6 +60,46 @@ export function centreDiagrams(): void {
     }
   });
   for (const container of selectAll('.diagram > .scrolls')) observer.observe(container);
+}
+
+/** Lets a click on a diagram show it over the whole window, until the next click or Escape. */
+export function enlargeDiagrams(): void {
+  for (const link of selectAll('.diagram a')) {
+    link.addEventListener('click', (event) => {
+      const image = link.querySelector('img');
+      if (image === null || hasModifier(event)) return;
+      event.preventDefault();
+      const { src, alt, width, height } = image;
+      const fit = Math.min(innerWidth / width, innerHeight / height);
+      const style = `width:${Math.floor(width * Math.max(MIN_ENLARGEMENT, fit))}px`;
+      const props = {
+        'aria-label': alt,
+        onclick: () => dialog.close(),
+        onclose: () => dialog.remove(),
+      };
+      const close = h('button.action', { type: 'button' }, 'Close');
+      const dialog = h(
+        'dialog.enlarged',
+        props,
+        close,
+        h('img', { src, alt, style }),
+      ) as HTMLDialogElement;
+      document.body.appendChild(dialog).showModal();
+    });
+  }
+}
+
+/** Shows each frame in place of its placeholder, once its page runs or says why it cannot. */
+export function revealFrames(): void {
+  for (const frame of document.querySelectorAll('iframe')) {
+    const reveal = () => frame.parentElement?.classList.add('ready');
+    addEventListener('message', ({ data, source }) => {
+      if (source === frame.contentWindow && data === READY_MESSAGE) reveal();
+    });
+    frame.addEventListener('load', () => {
+      if (frame.contentDocument?.contentType === 'text/plain') reveal(); // the build's error
+    });
+  }
 }
 
 /** Records each line's indentation. The style sheet indents its continuation a little further. */

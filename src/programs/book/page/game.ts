@@ -56,8 +56,10 @@ export function drawGame<S extends Leading<S>>(
     const { screen, path } = replay(first, moves);
     const { state, grid, remark, heading, text, answers } = screen;
     // All buttons have one key, so that the focus moves on to the next screen's first button.
+    // Their meaning is the question, since the next one may have the same answers.
+    const props = { type: 'button', 'data-key': 'move', 'data-meaning': path.join() };
     const button = (kind: string, text: string, next: Moves) =>
-      h(`button.${kind}`, { type: 'button', 'data-key': 'move', onclick: () => show(next) }, text);
+      h(`button.${kind}`, { ...props, onclick: () => show(next) }, text);
     const isFailed = state === 'failed';
     game.dataset['state'] = state;
     replaceContent(picture, grid.rows.length > 0 && drawGrid(grid));

@@ -6,7 +6,7 @@ import { partsOf, splitAtWords, termOf, termsOf, wordsOf } from './search-terms.
 const TITLE_BOOST = 2;
 /** Boosts an entry that has the query's words next to each other. */
 const PHRASE_BOOST = 3;
-/** Puts a task first if the query has several words, and all are among its keywords. */
+/** Puts a task first if the query has several words, and all match its keywords. */
 const TASK_BOOST = 100;
 const MIN_PREFIX_LENGTH = 3;
 /** How much a near match counts. It is little, so that "log" ranks the log above logging. */
@@ -74,13 +74,14 @@ export class SearchIndex {
   #search(query: string, toQuery: (word: string) => Query, options: SearchOptions): SearchResult[] {
     const words = keywordsOf(query);
     const phrase = phraseOf(words.join(' '));
+    const queries = words.map(toQuery);
+    const taskQuery: Query = { combineWith: 'AND', queries: words.length > 1 ? queries : [] };
+    const tasks = this.#index.search(taskQuery, { ...options, fields: ['keywords'] });
     const boostDocument = (url: string) => {
-      const { weight = 0, phrases = '', keywords = '' } = this.#entries.get(url) ?? {};
-      const isKeyword = (word: string) => phraseOf(keywords).includes(phraseOf(word));
-      if (words.length > 1 && words.every(isKeyword)) return weight * TASK_BOOST;
+      const { weight = 0, phrases = '' } = this.#entries.get(url) ?? {};
+      if (tasks.some(({ id }) => id === url)) return weight * TASK_BOOST;
       return weight * (phrases.includes(phrase) ? PHRASE_BOOST : 1);
     };
-    const queries = words.map(toQuery);
     const hits = this.#index.search({ queries }, { ...options, boostDocument });
     return hits.flatMap(({ id, terms, queryTerms }) => {
       const entry = this.#entries.get(id);
