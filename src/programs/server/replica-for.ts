@@ -33,8 +33,8 @@ interface Layer {
   readonly source: string;
 }
 
-/** Matches a class that only names a stack. The compiler may add a block that sets the name. */
-const EMPTY_CLASS = /^[^{]*\{\s*(static\s*\{[^{}]*\}\s*)?\}$/;
+/** Matches a class that only names a stack. Each compiler may add a block that sets the name. */
+const EMPTY_CLASS = /^[^{]*\{\s*(static\s*\{[^{}]*\}\s*)*\}$/;
 
 /** Lists the layers of a replica, outermost first. */
 function listLayers(Replica: ReplicaClass): readonly Layer[] {
