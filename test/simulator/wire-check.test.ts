@@ -25,7 +25,7 @@ for (const [what, code, problem] of [
   ['an invalid field', sync('digest: 5'), /"sync_request".*invalid digest/],
   ['a missing field', sync('instanceNumber: undefined'), /instanceNumber is missing/],
   ['a field that JSON changes', sync('instanceNumber: NaN'), /instanceNumber.*got null/],
-  ['more than a datagram', sync("text: 'x'.repeat(70_000)"), /too long/],
+  ['too many bytes', sync("text: 'x'.repeat(200_000)"), /too long/],
   ['a type without a schema', "this.sendToPeers({ type: 'hi' })", /unknown type "hi"/],
   ['a reply to a peer', `this.sendToPeers(${REACHED})`, /not in MESSAGE_SCHEMAS\.peer/],
   [

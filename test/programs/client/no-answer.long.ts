@@ -74,10 +74,8 @@ test('a server without a key says that a client has one', async (t) => {
 suite('--any', () => {
   test('finds the only server of nine that runs', async (t) => {
     const cluster = await prepareCluster(t, { uids: [...'ABCDEFGHI'], flags: ['--members'] });
-    const quorum = [...'ABCDE'].map((uid) => cluster.server(uid));
-    await Promise.all(quorum.map((server) => server.start()));
-    await cluster.waitFor('the founding', () => !cluster.server('E').isFounding);
-    await Promise.all(quorum.slice(0, -1).map((server) => server.kill()));
+    await cluster.start();
+    await Promise.all([...'ABCDFGHI'].map((uid) => cluster.server(uid).kill()));
     for (const action of ['--status', '--members', '--read --local']) {
       for (let run = 0; run < 3; run += 1) {
         const exit = await client(cluster, '--any', ...action.split(' '));
