@@ -118,7 +118,7 @@ const ACCEPTOR = {
   },
   'id-order': {
     title: 'Ids are compared in the wrong way',
-    advice: 'The number decides, and between equal numbers the uid: 2.A < 2.B < 3.A.',
+    advice: 'Wherever you compare ids, use the number and then the uid: 2.A < 2.B < 3.A < 3.B.',
     section: MESSAGES,
   },
   'promise-per-slot': {

@@ -21,6 +21,7 @@ const COMPARE = /a\.number - b\.number \|\| .*;/;
 const IS_STALE = 'compare(proposalId, this.promised) < 0';
 const SAVE_ENTRY = /this\.output\.save\[.*/;
 const IS_HIGHER = 'compare(entry.proposalId, other.proposalId) > 0';
+const IS_CONFIRMED = 'compare(entry.proposalId, proposalId) === 0';
 const IS_RETRY = ' || id in this.results) return;';
 const PROPOSE = 'this.propose(this.nextSlot++, command);';
 
@@ -91,6 +92,21 @@ export const PLANTED_BUGS: Readonly<Record<string, readonly [...Expected, ...Edi
     'accept-raises-promise',
     ['this.output.save.promised = id;', ''],
     ['const entries =', 'this.output.save.promised = proposalId; $&'],
+  ],
+  'saves its promise only if the number rises': [
+    3,
+    'not-saved',
+    ['this.output.save.promised = id;', ''],
+    [
+      'this.promised = id;',
+      'if (id.number > this.promised.number) this.output.save.promised = id; $&',
+    ],
+  ],
+  'saves a vote only if its value is new': [
+    3,
+    'not-saved',
+    [SAVE_ENTRY, 'if (old?.proposalValue !== proposalValue) $&'],
+    ['this.entries.set(slot, entry);', 'const old = this.entries.get(slot); $&'],
   ],
   'waits for a real clock': [
     4,
@@ -182,6 +198,16 @@ export const PLANTED_BUGS: Readonly<Record<string, readonly [...Expected, ...Edi
     ],
   ],
   'adopts the last report': [6, 'not-highest', [IS_HIGHER, 'true']],
+  'adopts the first report with the highest number': [
+    6,
+    'id-order',
+    [IS_HIGHER, 'entry.proposalId.number > other.proposalId.number'],
+  ],
+  'adopts the last report with the highest number': [
+    6,
+    'id-order',
+    [IS_HIGHER, 'entry.proposalId.number >= other.proposalId.number'],
+  ],
   'takes over again at a late promise': [
     6,
     'two-values',
@@ -217,6 +243,16 @@ export const PLANTED_BUGS: Readonly<Record<string, readonly [...Expected, ...Edi
     'needless-campaign',
     [/this\.promise\(proposalId\);\s+/, "$& if (type !== 'commit') "],
   ],
+  'lets a commit confirm any entry with its number': [
+    8,
+    'id-order',
+    [IS_CONFIRMED, 'entry.proposalId.number === proposalId.number'],
+  ],
+  'lets a commit confirm any entry with its uid': [
+    8,
+    'id-order',
+    [IS_CONFIRMED, 'entry.proposalId.uid === proposalId.uid'],
+  ],
   'never says that it is behind': [8, 'no-catch-up', ['firstSlot <= commitIndex', 'false']],
   'forgets the slots before its takeover': [
     8,
@@ -224,6 +260,11 @@ export const PLANTED_BUGS: Readonly<Record<string, readonly [...Expected, ...Edi
     ['new Map(this.chosen)', 'new Map()'],
   ],
   'keeps the votes of its last campaign': [9, 'counts-old-answer', ['this.votes = new Map();', '']],
+  'keeps the promises of its last campaign': [
+    9,
+    'counts-old-answer',
+    ['this.promises = new Map();', ''],
+  ],
   'counts a vote for an old id': [
     9,
     'counts-old-answer',

@@ -91,6 +91,16 @@ export const RESTARTS = [
     await script.restart();
     await script.campaign('40.A', 'C');
   }),
+  withThree('C votes for one value under two close ids, and restarts', async (script) => {
+    await script.campaign('17.A', 'BC');
+    await script.propose('17.A', 1, PLUM, 'C');
+    await script.campaign('17.B', 'C');
+    await script.propose('17.B', 1, PLUM, 'C');
+    await script.restart();
+    // C has loaded its disk in the earlier situations, and this one has the number and the value.
+    script.suspect('not-saved', 'not-loaded');
+    for (const id of ['17.A', '30.A']) await script.campaign(id, 'C');
+  }),
   withThree('C gets an accept of B without its prepare, and restarts', async (script) => {
     await script.campaign('16.A', 'C');
     await script.campaign('17.B', 'A');

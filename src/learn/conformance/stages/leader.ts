@@ -167,6 +167,19 @@ export const TAKEOVERS = [
     await script.elect('DE');
     await awaitProposals(script, 'unfinished-slot', 1, 2);
   }),
+  withThree('A and C hold different values under ids with the same number', async (script) => {
+    await script.campaign('2.A', 'BC');
+    await script.propose('2.A', 1, PLUM, 'C');
+    await script.campaign('2.B', 'A');
+    await script.propose('2.B', 1, PEAR, 'AB');
+    await script.campaign('3.A', 'B');
+    await script.propose('3.A', 2, FIG, 'A');
+    await script.campaign('3.B', 'C');
+    await script.propose('3.B', 2, LIME, 'BC');
+    script.suspect('id-order', 'not-highest');
+    await script.elect('A');
+    await awaitProposals(script, 'unfinished-slot', 1, 2);
+  }),
   withThree('A promise with a higher report arrives after the takeover', async (script) => {
     await script.campaign('2.A', 'BC');
     await script.propose('2.A', 1, PLUM, 'A');

@@ -16,6 +16,16 @@ function commitsTo(script: Script, peer: string, first = 0) {
   });
 }
 
+/** Lets only C vote under `oldId`. B gets another value chosen under `newId`, and announces that. */
+async function replaceLeftover(script: Script, oldId: string, newId: string): Promise<void> {
+  await script.campaign(oldId, 'C');
+  await script.propose(oldId, 1, PLUM, 'C');
+  await script.campaign(newId, 'A');
+  await script.propose(newId, 1, PEAR, 'AB');
+  await script.follow(newId, 1);
+  await script.awaitApplied(PEAR, 'no-catch-up');
+}
+
 export const COMMIT_INDEX = [
   withThree('C leads, and the accepts for its first command are lost', async (script) => {
     await script.elect('AB');
@@ -61,13 +71,16 @@ export const COMMIT_INDEX = [
     script.connect('A', 'prepare');
     await script.awaitApplied(PEAR, 'no-catch-up');
   }),
-  withThree('B leads, and C still holds a value of A that has lost', async (script) => {
-    await script.campaign('2.A', 'BC');
-    await script.propose('2.A', 1, PLUM, 'C');
-    await script.campaign('3.B', 'A');
-    await script.propose('3.B', 1, PEAR, 'AB');
-    await script.follow('3.B', 1);
-    await script.awaitApplied(PEAR, 'no-catch-up');
+  withThree('B leads, and C still holds a value of A that has lost', (script) => {
+    return replaceLeftover(script, '2.A', '3.B');
+  }),
+  withThree('B leads, and C holds a losing value under an id with the same number', (script) => {
+    script.suspect('id-order', 'leftover');
+    return replaceLeftover(script, '2.A', '2.B');
+  }),
+  withThree('B leads again, and C holds a losing value under an earlier id of B', (script) => {
+    script.suspect('id-order', 'leftover');
+    return replaceLeftover(script, '2.B', '3.B');
   }),
   withThree('A leads, and C restarts', async (script) => {
     await script.campaign('2.A', 'BC');
@@ -171,6 +184,7 @@ export const STEP_DOWN = [
     const id = await takeOver(script, 'B', 'DE', slot);
     await script.propose(id, slot, PEAR, 'D');
     await script.campaign(id, 'C');
+    script.suspect('counts-old-answer', 'no-quorum');
     await script.elect('DE', 'accept');
     script.arrives = ({ to, message }) => to === 'D' || (to === 'E' && message.type !== 'accept');
     script.suspect('counts-old-answer', 'not-chosen', 'commit-too-high');
