@@ -36,6 +36,6 @@ export const STAGES: readonly Stage[] = Object.entries(TITLED).map(([title, situ
 /** What a server can get wrong, and still pass. */
 export const BLIND_SPOTS = [
   'a real disk, network or clock: the tester supplies them',
-  'a mistake that no stage baits and no seed reaches',
+  'a mistake that no stage provokes and no seed reaches',
   'speed, and memory that grows',
 ];

@@ -1,5 +1,5 @@
 /**
- * Holds each turn of a run against the rules, and fails at the first mistake. The rules forbid only
+ * Checks each turn of a run against the rules, and fails at the first mistake. The rules forbid only
  * what is unsafe. What a server must do, and how soon, is up to the stages.
  */
 import type { Uid } from '../../../composable-paxos.ts';
