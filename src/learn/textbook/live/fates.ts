@@ -26,6 +26,8 @@ export interface SlotFacts {
   readonly decisions: readonly Decision[];
   /** The servers whose logs hold the command now. */
   readonly holders: readonly Uid[];
+  /** False if the reader has removed a rule. A decision may then not be the slot's last. */
+  readonly hasAllRules: boolean;
 }
 
 export interface Fate extends Note {
@@ -64,43 +66,68 @@ function describeUnproposed({ value, uid, reply }: Submission): Words {
   };
 }
 
-function describeProposed(
-  { value, command, uid, voters, reply }: Submission,
-  slot: Slot,
-  { decisions, holders }: SlotFacts,
+function describeProposed(submission: Submission, slot: Slot, facts: SlotFacts): Words {
+  const own = facts.decisions.find(({ value }) => value === submission.command);
+  const other = facts.decisions.find(({ value }) => value !== submission.command);
+  if (own !== undefined) return describeChosen(submission, own, other);
+  if (other !== undefined) return describeLost(submission, other, facts.hasAllRules);
+  return describeUndecided(submission, slot, facts.holders);
+}
+
+/** `rival` is a second value that the slot has chosen, because a rule is removed. */
+function describeChosen({ value, uid, reply }: Submission, own: Decision, rival?: Decision): Words {
+  const conflict = rival === undefined ? '' : `, but so is ${formatCommand(rival.value)}`;
+  let answer = `The client gets no answer, because ${uid} stopped leading.`;
+  if (reply === 'pending') answer = `${uid} answers once it has applied it.`;
+  if (reply === 'answered') answer = `${uid} has answered the client.`;
+  return {
+    state: 'chosen',
+    summary: `in slot ${own.slot}${conflict}`,
+    sentence: `"${value}" is chosen in slot ${own.slot}${conflict}.`,
+    detail: `${formatList(own.voters)}, a quorum, have accepted it under ${own.id}. ${answer}`,
+  };
+}
+
+/** If a rule is removed, the slot may still choose the command, and its server may confirm it. */
+function describeLost(
+  { value, uid, voters, reply }: Submission,
+  winner: Decision,
+  hasAllRules: boolean,
 ): Words {
-  const own = decisions.find((decision) => decision.value === command);
-  if (own !== undefined) {
-    let answer = `The client gets no answer, because ${uid} stopped leading.`;
-    if (reply === 'pending') answer = `${uid} answers once it has applied it.`;
-    if (reply === 'answered') answer = `${uid} has answered the client.`;
-    return {
-      state: 'chosen',
-      summary: `in slot ${slot}`,
-      sentence: `"${value}" is chosen in slot ${slot}.`,
-      detail: `${formatList(own.voters)}, a quorum, have accepted it under ${own.id}. ${answer}`,
-    };
-  }
-  const [winner] = decisions;
-  if (winner !== undefined) {
-    return {
-      state: 'lost',
-      summary: `slot ${slot} to ${formatCommand(winner.value)}`,
-      sentence: `"${value}" is lost: ${formatCommand(winner.value)} is chosen in slot ${slot} instead.`,
-      detail:
-        `Only ${formatList([...voters].sort())} had accepted it, and no quorum under one id. ` +
-        `So the leader with the id ${winner.id} could use that slot.`,
-    };
-  }
+  const { slot, id } = winner;
+  const rival = formatCommand(winner.value);
+  const soFar = hasAllRules ? '' : ' so far';
+  const votes =
+    voters.size === 0
+      ? 'No server had accepted it.'
+      : `Only ${formatList([...voters].sort())} had accepted it, and no quorum under one id.`;
+  const outlook = hasAllRules
+    ? `So the leader with the id ${id} could use that slot.`
+    : 'With a rule removed, this page cannot promise that it stays lost.';
+  const answer = reply === 'answered' ? ` Yet ${uid} has confirmed it to the client.` : '';
+  return {
+    state: 'lost',
+    summary: `slot ${slot} to ${rival}${soFar}`,
+    sentence: `"${value}" is lost${soFar}: ${rival} is chosen in slot ${slot} instead.`,
+    detail: `${votes}${answer} ${outlook}`,
+  };
+}
+
+function describeUndecided(
+  { value, uid, reply }: Submission,
+  slot: Slot,
+  holders: readonly Uid[],
+): Words {
   const logs = `the ${holders.length === 1 ? 'log' : 'logs'} of ${formatList(holders)}`;
-  const where = holders.length === 0 ? 'is replaced in every log' : `is only in ${logs}`;
+  const where = holders.length === 0 ? 'in no log' : `in ${logs}`;
+  let outlook = 'A later leader may still adopt it, or may fill the slot with another value.';
+  if (holders.length === 0) outlook = 'Only a message that is already sent can bring it back.';
+  if (reply === 'pending') outlook = `${uid} repeats its accept for as long as it leads.`;
   return {
     state: 'undecided',
     summary: `in slot ${slot}${holders.length === 0 ? '' : ` of ${formatList(holders)}`}`,
-    sentence: `"${value}" is undecided: it ${where}, and slot ${slot} is still open.`,
-    detail:
-      reply === 'pending'
-        ? `${uid} repeats its accept until a quorum has answered.`
-        : 'A later leader may still adopt it, or may fill the slot with another value.',
+    sentence: `"${value}" is undecided: it is ${where}, and slot ${slot} is still open.`,
+    // The holders may be a quorum, with entries of different leaders.
+    detail: `No quorum has accepted it under one id. ${outlook}`,
   };
 }

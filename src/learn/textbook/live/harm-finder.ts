@@ -80,7 +80,8 @@ export class HarmFinder {
       return this.#servers.isRunning(server.uid) && this.#servers.server(server.uid) === server;
     });
     const [disagree, has] = isShown ? ['disagree', 'has'] : ['disagreed', 'had'];
-    const [first, second] = witnesses.map(({ server }) => server.uid);
+    const [first, later] = witnesses.map(({ server }) => server.uid);
+    const second = later === first ? `${later}, after a restart,` : later;
     const [one, other] = witnesses.map(({ command }) => formatCommand(command));
     const sentence =
       about === 'slot'

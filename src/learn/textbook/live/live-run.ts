@@ -10,7 +10,7 @@ import type { LogReplica, TimerKind } from '../log-replica.ts';
 import { LogServers } from '../log-servers.ts';
 import { Harm } from '../run-checks.ts';
 import { SimulatedServers } from '../simulated-servers.ts';
-import type { LogServer, Slot } from '../textbook-log.ts';
+import { LogServer, type Slot } from '../textbook-log.ts';
 import type { Action, Drop } from './action.ts';
 import { CLIENT_INTERVAL_MS, LiveClient, type LiveRequest } from './client.ts';
 import { Commentary } from './commentary.ts';
@@ -31,6 +31,8 @@ const READER = 'reader';
 export class LiveRun extends SimulatedServers<LogReplica> {
   readonly commentary: Commentary = new Commentary(this);
   readonly client = new LiveClient();
+  /** False if the servers lack one of the log's rules. */
+  readonly hasAllRules: boolean;
   readonly electionTimers = new Map<Uid, ElectionTimer>();
   /** The times at which something other than routine has happened, in whole milliseconds. */
   readonly stops: number[] = [];
@@ -50,6 +52,7 @@ export class LiveRun extends SimulatedServers<LogReplica> {
 
   constructor(serverCount: number, Server: typeof LogServer) {
     super(0, new LogServers(serverCount, Server));
+    this.hasAllRules = Server === LogServer;
     const latency = { minDelayMs: LATENCY_MS, maxDelayMs: LATENCY_MS };
     this.network.conditions = { ...RELIABLE_NETWORK, ...latency };
     for (const uid of this.uids) this.start(uid);

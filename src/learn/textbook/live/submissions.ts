@@ -10,6 +10,7 @@ import { describeFate, type Fate, type Submission } from './fates.ts';
 export interface Disks {
   readonly uids: readonly Uid[];
   readonly checks: { readonly ledger: Ledger };
+  readonly hasAllRules: boolean;
   server(uid: Uid): LogServer;
 }
 
@@ -17,8 +18,8 @@ export class Submissions {
   readonly #run: Disks;
   /** By command, oldest first. */
   readonly #all = new Map<Command, Submission>();
-  /** The submissions whose end the reader has yet to hear, and whether a delay has been told. */
-  readonly #untold = new Map<Submission, { isDelayTold: boolean }>();
+  /** The submissions that no note has called chosen or lost, and whether one has said undecided. */
+  readonly #untold = new Map<Submission, { isUndecidedTold: boolean }>();
 
   constructor(run: Disks) {
     this.#run = run;
@@ -42,18 +43,18 @@ export class Submissions {
     const start = { slot: null, voters: new Set<Uid>(), reply: 'pending' } as const;
     const submission: Submission = { ...request, command, uid, ...start };
     this.#all.set(command, submission);
-    this.#untold.set(submission, { isDelayTold: false });
+    this.#untold.set(submission, { isUndecidedTold: false });
     return submission;
   }
 
-  /** Notes the proposals and votes of a server's turn. A leader accepts what it proposes. */
+  /** Notes the proposals and votes of a server's turn. A leader's own vote is only on its disk. */
   noteTurn(uid: Uid, sent: readonly Packet[]): void {
     for (const { message } of sent) {
       if (message.type !== 'accept' && message.type !== 'accepted') continue;
       const submission = this.#all.get(message.proposalValue);
       if (submission === undefined) continue;
       submission.slot = message.slot;
-      submission.voters.add(uid);
+      if (this.#holds(uid, submission)) submission.voters.add(uid);
     }
   }
 
@@ -73,8 +74,8 @@ export class Submissions {
       if (hasEnded) {
         this.#untold.delete(submission);
         if (reply !== 'refused') return this.#fateOf(submission); // a refusal is told at once
-      } else if (reply === 'abandoned' && !told.isDelayTold) {
-        told.isDelayTold = true;
+      } else if (reply === 'abandoned' && !told.isUndecidedTold) {
+        told.isUndecidedTold = true;
         return this.#fateOf(submission);
       }
     }
@@ -82,12 +83,13 @@ export class Submissions {
   }
 
   #fateOf(submission: Submission): Fate {
-    const { slot, command } = submission;
-    const { uids, checks } = this.#run;
-    const decisions = checks.ledger.decisions.filter((decision) => decision.slot === slot);
-    const holders = uids.filter((uid) => {
-      return this.#run.server(uid).acceptor.entries[slot ?? 0]?.proposalValue === command;
-    });
-    return describeFate(submission, { decisions, holders });
+    const { uids, checks, hasAllRules } = this.#run;
+    const decisions = checks.ledger.decisions.filter(({ slot }) => slot === submission.slot);
+    const holders = uids.filter((uid) => this.#holds(uid, submission));
+    return describeFate(submission, { decisions, holders, hasAllRules });
+  }
+
+  #holds(uid: Uid, { slot, command }: Submission): boolean {
+    return this.#run.server(uid).acceptor.entries[slot ?? 0]?.proposalValue === command;
   }
 }

@@ -1,7 +1,9 @@
 /** Tests what the live log says about the reader's own commands. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { RuleName } from '../../../../src/learn/textbook/live/rules.ts';
 import { parseSavedRun } from '../../../../src/learn/textbook/live/saved-run.ts';
+import { runOfScript, withoutRule } from '../../../../src/learn/textbook/live/scripts.ts';
 import { LiveSession } from '../../../../src/learn/textbook/live/session.ts';
 import { WINDOW } from '../../../../src/learn/textbook/log-clients.ts';
 import { readBookFile } from '../../../support/book.ts';
@@ -38,6 +40,40 @@ test('a command that gets no slot is lost, if it is refused or its leader dies',
   ]);
   session.seek(400);
   assert.equal(summariesOf(session)[WINDOW], 'late lost as A stopped leading');
+});
+
+/** Plays the script of a removed rule, and returns all that it says about "plum", in order. */
+async function listFatesOfPlum(rule: RuleName): Promise<string> {
+  const broken = await loadBrokenServers();
+  const script = runOfScript(withoutRule(rule), 3, broken);
+  const session = new LiveSession(script, broken);
+  const texts = new Set<string>();
+  while (session.run.nowMs < (script.pauseAtMs ?? 0)) {
+    session.stepForward();
+    const fate = session.run.commentary.submissions.fates.find(({ value }) => value === 'plum');
+    if (fate !== undefined) texts.add(`${fate.sentence} ${fate.detail}`);
+  }
+  return [...texts].join('\n');
+}
+
+test('with a rule removed, a command is only lost so far, and may be chosen beside another', async () => {
+  assert.match(
+    await listFatesOfPlum('highest-id'),
+    /"plum" is lost so far.*cannot promise.*"plum" is chosen in slot 1, but so is "pear"/s,
+  );
+});
+
+test('with a rule removed, the fate of a lost command says that its client has a confirmation', async () => {
+  assert.match(await listFatesOfPlum('own-entries'), /is lost so far.*Yet A has confirmed it/);
+});
+
+test('a leader that has refused its own accept does not count as a voter', async () => {
+  const text = 'v1/servers:3/without:step-down/0:elect:A/140:elect:B/290:submit:A:you1/at:290ms';
+  const session = new LiveSession(parseSavedRun(text), await loadBrokenServers());
+  const { submissions } = session.run.commentary;
+  assert.match(submissions.fates[0]?.sentence ?? '', /undecided: it is in no log/);
+  session.seek(830);
+  assert.match(submissions.fates[0]?.detail ?? '', /^No server had accepted it/);
 });
 
 test('the run that chapter 14 links to chooses an unanswered command two leaders later', async () => {

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { drawLiveGrid } from '../../../../src/learn/textbook/live/live-grid.ts';
 import { RULE_NAMES, RULES } from '../../../../src/learn/textbook/live/rules.ts';
+import { parseSavedRun } from '../../../../src/learn/textbook/live/saved-run.ts';
 import {
   MOMENTS,
   OPENING_NAME,
@@ -120,6 +121,13 @@ test('a disagreement stays the alarm, in the past tense once a witness has died'
   const session = await playToPoint(withoutRule('adopt'));
   session.act({ verb: 'kill', uid: 'A' });
   assert.match(session.run.commentary.alarm?.sentence ?? '', /disagreed about slot 1: A had/);
+});
+
+test('a server that contradicts its earlier process is said to have restarted', async () => {
+  const text =
+    'v1/servers:3/without:adopt/0:elect:A/500:client:off/1000:kill:A/1100:restart:A/1200:elect:A/at:2000ms';
+  const { run } = new LiveSession(parseSavedRun(text), await loadBrokenServers());
+  assert.match(run.commentary.alarm?.sentence ?? '', /A had learned .*, and A, after a restart,/);
 });
 
 test('every script that the manual lists exists', async () => {
