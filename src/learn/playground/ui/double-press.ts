@@ -11,7 +11,7 @@ const CONTROLS = 'a, button, dialog, summary, [role=button]';
 
 /**
  * From now on, ignores the second press of a double tap or click, unless its control means the same
- * as the first one. A control's meaning is its `data-meaning`, or else its text and state.
+ * as the first one. A control's meaning is its `data-meaning`, or else its label, text and state.
  */
 export function guardDoublePresses(): void {
   let last = { meaning: '', atMs: Number.NEGATIVE_INFINITY, x: 0, y: 0 };
@@ -35,5 +35,6 @@ export function guardDoublePresses(): void {
 function meaningOf({ target }: Event): string {
   const control = target instanceof Element ? target.closest(CONTROLS) : null;
   if (control === null) return '';
-  return control.getAttribute('data-meaning') ?? `${control.textContent} ${control.ariaPressed}`;
+  const { ariaLabel, textContent, ariaPressed } = control;
+  return control.getAttribute('data-meaning') ?? `${ariaLabel} ${textContent} ${ariaPressed}`;
 }

@@ -144,6 +144,8 @@ suite('The live log in a browser', { skip }, () => {
   test('takes a double tap as one press, and keeps a run that a button replaces', async (t) => {
     const hash = '#live=v1/servers:3/0:elect:A/700:isolate:A/at:4500ms';
     const { page } = await openPlayground(t, { hash, viewport: PHONES[1], ...TOUCH });
+    await doubleTap(page.locator(key('connection BC')));
+    await page.press(key('connection BC'), 'Enter');
     await doubleTap(page.locator(key('live-kill'))); // the old leader A must survive
     await page.press(key('live-kill'), 'Space');
     await page.press(key('live-kill'), 'Space');
@@ -151,7 +153,7 @@ suite('The live log in a browser', { skip }, () => {
     await doubleTap(page.locator(key('live-rules'))); // the menu opens under the finger
     await page.waitForSelector('.menu');
     await page.keyboard.press('Escape');
-    const moves = 'isolate:A/kill:B/kill:A/restart:A';
+    const moves = 'isolate:A/cut:B:C/heal:B:C/kill:B/kill:A/restart:A';
     assert.equal(readMoves(page), moves);
 
     await page.tap(key('duel'));
@@ -163,7 +165,7 @@ suite('The live log in a browser', { skip }, () => {
     await page.waitForSelector('.sentence:has-text("A restarts")');
   });
 
-  test('keeps the opening’s future for a command, unless the reader has gone back', async (t) => {
+  test('keeps the later moves of the opening run after Submit, unless the reader has gone back', async (t) => {
     const { page } = await openPlayground(t, { hash: '#live' });
     await page.click(key('live-submit'));
     assert.match(readMoves(page), /^submit:A:you1.*kill:A/);
