@@ -167,10 +167,11 @@ const COMMAND_SUMMARIES: readonly (readonly [RegExp, string])[] = [
   [/^bring back .*$/, 'The messages are in flight again.'],
   // A delivery causes no event only if the receiver is not running or the connection is cut.
   [/^deliver \w+->(\w+) .*$/, 'The message does not reach $1.'],
-  [/^deliver .*$/, 'No message reaches a server.'],
+  [/^deliver .*$/, 'No server has handled a message.'],
+  // A server that is paused, or busy with a save, handles the request later.
   [
     /^(?:submit|request|query|quorum-query|read|change|transfer) (\w+) .*$/,
-    '$1 does not get the request.',
+    '$1 has not handled the request yet.',
   ],
   [/^pause (\w+)$/, '$1 is paused: it handles no messages and no timers.'],
   [/^resume (\w+)$/, '$1 runs again.'],

@@ -287,6 +287,14 @@ suite('The text of an exercise', () => {
     }
   });
 
+  test('says that a paused server has not handled a request yet, and not that it is lost', () => {
+    const exercise = openCluster(DEFAULT_CLUSTER);
+    for (const command of ['pause B', 'submit B pear']) exercise.play(command);
+    assert.equal(exercise.sentence, 'B has not handled the request yet.');
+    exercise.play('resume B');
+    assert.match(exercise.sentence, /^B starts round/);
+  });
+
   test('says that a command has found no message, and not that one was lost', () => {
     const exercise = openCluster(DEFAULT_CLUSTER);
     for (const command of ['drop A->B nack', 'deliver A->B nack']) {
