@@ -183,7 +183,7 @@ export function placeOf(playground: Playground): Place {
   };
   const topic = goal?.name ?? story?.name ?? setupOf({ ...settings, broken: null });
   const content = shortFragment(playground, run, settings) ?? run;
-  // A solution replaces the user's moves, which so keep their entry in the browser's history.
+  // A solution gets a topic of its own, so that the browser's Back returns to the user's moves.
   return { topic: solutionMoveCount === null ? topic : `${topic}, solved`, content };
 }
 

@@ -123,7 +123,8 @@ export class Controller {
 
   /**
    * Replaces the state with the result of `open`, unless the user does something else meanwhile.
-   * Resolves to whether it did. If `open` throws, shows the error.
+   * Resolves to whether it did. If `open` throws, shows the error. With `keepsWork`, Undo returns
+   * to the replaced state.
    */
   async load(open: Open, keepsWork = false): Promise<boolean> {
     this.playback.pause();
@@ -145,7 +146,7 @@ export class Controller {
     }
   }
 
-  /** Like `load`, but for a press. Undo takes it back, unless a plain URL names the replaced run. */
+  /** Loads a run for a button. Undo returns to the current run, if that has moves of the user. */
   replace(open: Open): Promise<boolean> {
     const hasWork = typeof placeOf(this.playground).content !== 'string';
     return this.load(open, hasWork || this.#runs.canUndo);
