@@ -7,6 +7,7 @@ import {
   distance,
   encode,
   FRAGMENT_BYTES,
+  type Gap,
   KIND,
   WHOLE_MESSAGE,
   WINDOW,
@@ -24,7 +25,8 @@ const KEEP_MS = 2_000;
 export const MAX_KEPT_BYTES = 2_000_000;
 /** The fragments that answer one report: fewer than a receive buffer holds. */
 const MAX_REPAIR_FRAGMENTS = 128;
-const TIME_MODULUS = 2 ** 16;
+/** An end mark has room for these bits of the time. */
+const TIME_MASK = 0xffff;
 
 /** What a channel needs of its transport. */
 export interface Wire extends Pick<Clock, 'now' | 'after'> {
@@ -45,7 +47,9 @@ export class Outbox {
   /** The number of the oldest. It starts at random, so that the receiver notices a restart. */
   #firstNumber = Math.floor(Math.random() * 2 ** 32);
   #shortUntilMs = Number.NEGATIVE_INFINITY;
-  /** The first gap of the previous report, and how many it had. */
+  /** When a repair was sent, until a later end mark is answered. */
+  #repairedAtMs: number | null = null;
+  /** The first gap of the last repair, and how many it had. */
   #lastGaps = '';
   #roundTripMs = 0;
   #lastSentAtMs = 0;
@@ -82,17 +86,28 @@ export class Outbox {
 
   /** Forgets the messages that have arrived, and repeats the fragments that have not. */
   receiveReport({ number, index: markedAt, count: isAnswer, payload }: Datagram): void {
-    const now = this.#wire.now();
-    if (isAnswer) {
-      // A receiver that pauses once must not slow down the next repair.
-      const sampleMs = (now - markedAt) % TIME_MODULUS;
-      this.#roundTripMs = Math.min(sampleMs, 2 * this.#roundTripMs + MIN_SILENCE_MS);
-    }
+    if (isAnswer) this.#receiveAnswer(markedAt);
     while (this.#kept.length > 0 && distance(this.#firstNumber, number) > 0) this.#forgetFirst();
     if (this.#kept.length === 0) return this.stop();
     const gaps = decodeGaps(payload);
     if (gaps.length === 0) return;
+    // A slow receiver reports the same gaps many times before it gets to the repair. So only the
+    // answer to a later end mark shows what it still lacks.
+    if (this.#repairedAtMs === null) this.#repair(number, gaps);
+    else if (!isAnswer) this.#markEnd();
+  }
 
+  #receiveAnswer(markedAt: number): void {
+    const now = Math.floor(this.#wire.now());
+    const ageMs = (now - markedAt) & TIME_MASK;
+    // A receiver that pauses once must not slow down the next repair.
+    this.#roundTripMs = Math.min(ageMs, 2 * this.#roundTripMs + MIN_SILENCE_MS);
+    if (now - ageMs >= (this.#repairedAtMs ?? 0)) this.#repairedAtMs = null;
+  }
+
+  #repair(number: number, gaps: readonly Gap[]): void {
+    const now = this.#wire.now();
+    this.#repairedAtMs = Math.floor(now);
     this.#shortUntilMs = now + SHORT_AFTER_LOSS_MS;
     let budget = MAX_REPAIR_FRAGMENTS;
     for (const [steps, index] of gaps) {
@@ -143,7 +158,7 @@ export class Outbox {
     const count = this.#kept.length;
     const number = after(this.#firstNumber, count - 1);
     this.#lastSentAtMs = this.#wire.now();
-    const index = Math.floor(this.#lastSentAtMs) % TIME_MODULUS;
+    const index = Math.floor(this.#lastSentAtMs) & TIME_MASK;
     this.#wire.send(encode({ kind: KIND.endMark, number, index, count }));
   }
 

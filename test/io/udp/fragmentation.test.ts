@@ -199,6 +199,30 @@ for (const [obstacle, prepare] of Object.entries({
   });
 }
 
+test('Channel repairs a gap once, however many reports of it are on their way', () => {
+  const pair = Pair.connected();
+  const messages = pair.send(100);
+  pair.wait(20).loseOnce(() => true);
+  // The receiver pauses for a second, and then takes 10 ms for what arrived in each 100.
+  const pausedAtMs = pair.nowMs;
+  const resumedAt = () => pausedAtMs + 1_000 + (pair.nowMs - pausedAtMs) / 10;
+  pair.delayMs = () => Math.max(DELAY_MS, resumedAt() - pair.nowMs);
+  messages.push(...pair.send(50 * FRAGMENT_BYTES));
+  for (let beat = 0; beat < 10; beat += 1) messages.push(...pair.wait(100).send(100));
+  pair.wait(500).assertDelivered(messages);
+  assert.equal(pair.sent.filter(({ length }) => length === SAFE_DATAGRAM_BYTES).length, 50);
+});
+
+test('Channel learns a long round trip, also after a report for an earlier process', () => {
+  const pair = Pair.connected();
+  pair.sender.receive(encode({ kind: KIND.report, index: 60_000, count: 1 }));
+  pair.delayMs = () => 20;
+  for (let count = 0; count < 10; count += 1) pair.wait(200).send(100);
+  pair.wait(200).sent.length = 0;
+  pair.send(100);
+  assert.equal(pair.wait(70).sent.length, 1);
+});
+
 test('Channel uses short datagrams for a second after a loss', () => {
   const pair = Pair.connected();
   pair.send(100);
