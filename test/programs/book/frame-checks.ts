@@ -81,8 +81,7 @@ export function testFrames(open: Open, fileUrl: UrlOf): void {
           .frameLocator('iframe')
           .locator('body')
           .evaluate((body) => {
-            const parts =
-              '#stage .server, tr:not(.unused) .cell, .sentence, #prompt, #steps button';
+            const parts = '#stage .server, tr:not(.unused) .cell, .sentence, .fates, #steps button';
             return [...body.querySelectorAll(parts)]
               .filter((part) => {
                 const box = part.getBoundingClientRect();

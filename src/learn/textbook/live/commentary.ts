@@ -11,7 +11,7 @@ import { type Command, type Entry, NO_OP, type Slot } from '../textbook-log.ts';
 import type { LiveRequest } from './client.ts';
 import { HarmFinder } from './harm-finder.ts';
 import * as say from './notes.ts';
-import { type Campaign, type Note, TOPICS } from './notes.ts';
+import { type Campaign, type Note, type Outage, TOPICS } from './notes.ts';
 import { type Disks, Submissions } from './submissions.ts';
 
 export interface TimedNote extends Note {
@@ -173,8 +173,8 @@ export class Commentary {
     const { value } = submission;
     submission.reply = reply.type === 'refused' ? 'refused' : 'answered';
     if (reply.type === 'refused') {
-      const detail = 'A client would now try another server.';
-      this.#add(say.action(`${uid} refuses "${value}": ${reply.why}.`, detail, { uid }));
+      const hasLeader = this.#reachedBy(uid).some((peer) => this.#run.server(peer).isLeading);
+      this.#add(say.refused(uid, value, reply.why, { hasLeader, outage: this.#outageOf(uid) }));
     }
     // A server that applies out of order has no slot to name.
     if (reply.type !== 'chosen' || reply.instanceNumber === 0) return;
@@ -190,8 +190,8 @@ export class Commentary {
       // The server's promise to itself does not cross the network.
       const own = Object.values(acceptor.entries).filter(({ slot }) => slot >= first.firstSlot);
       seen.campaign = { ...first, promises: new Map([[uid, own]]) };
-      const hasChance = this.#reachesQuorum(uid);
-      this.#add(say.campaign(uid, seen.campaign, { isForced: this.isElectionForced, hasChance }));
+      const outage = this.#outageOf(uid);
+      this.#add(say.campaign(uid, seen.campaign, { isForced: this.isElectionForced, outage }));
     }
     if (isLeading && seen.electedAt === null && seen.campaign !== null) {
       seen.electedAt = learner.commitIndex;
@@ -272,12 +272,26 @@ export class Commentary {
 
   /** Whether a server can talk to a quorum, once the server `dying` is down. */
   #reachesQuorum(uid: Uid, dying?: Uid): boolean {
-    const { uids, cuts } = this.#run;
-    const reached = uids.filter((other) => {
-      const isCut = cuts.some(([from, to]) => from === uid && to === other);
-      return other !== dying && this.#run.isRunning(other) && !isCut;
-    });
-    return reached.includes(uid) && reached.length >= quorumOf(uids.length);
+    const reached = this.#reachedBy(uid).filter((other) => other !== dying);
+    return reached.includes(uid) && reached.length >= quorumOf(this.#run.uids.length);
+  }
+
+  /** Returns the running servers that a server can talk to, including itself. */
+  #reachedBy(uid: Uid): Uid[] {
+    return this.#run.uids.filter((other) => this.#run.isRunning(other) && !this.#isCut(uid, other));
+  }
+
+  /** Returns why a running server cannot reach a quorum, or null if it can. */
+  #outageOf(uid: Uid): Outage | null {
+    if (this.#reachesQuorum(uid)) return null;
+    const { uids } = this.#run;
+    const cutOff = uids.filter((peer) => this.#isCut(uid, peer));
+    const down = uids.filter((peer) => !this.#run.isRunning(peer) && !cutOff.includes(peer));
+    return { down, cutOff };
+  }
+
+  #isCut(uid: Uid, peer: Uid): boolean {
+    return this.#run.cuts.some(([from, to]) => from === uid && to === peer);
   }
 
   /** Whether the latest note is still being read. An alarm is, until the reader acts. */

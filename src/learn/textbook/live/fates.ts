@@ -26,13 +26,14 @@ export interface SlotFacts {
   readonly decisions: readonly Decision[];
   /** The servers whose logs hold the command now. */
   readonly holders: readonly Uid[];
+  readonly quorum: number;
   /** False if the reader has removed a rule. A decision may then not be the slot's last. */
   readonly hasAllRules: boolean;
 }
 
 export interface Fate extends Note {
   readonly value: string;
-  readonly state: 'waiting' | 'undecided' | 'chosen' | 'lost';
+  readonly state: 'waiting' | 'undecided' | 'chosen' | 'lost' | 'refused';
   /** A few words that follow the state in a list. */
   readonly summary: string;
 }
@@ -55,13 +56,18 @@ function describeUnproposed({ value, uid, reply }: Submission): Words {
       detail: `${uid} has too many open slots to propose it.`,
     };
   }
-  const isRefused = reply === 'refused';
+  if (reply === 'refused') {
+    return {
+      state: 'refused',
+      summary: `as ${uid} did not lead`,
+      sentence: `${uid} refused "${value}", because it did not lead.`,
+      detail: 'It is in no log. Submit to a leader, or wait for the election if there is none.',
+    };
+  }
   return {
     state: 'lost',
-    summary: isRefused ? `as ${uid} did not lead` : `as ${uid} stopped leading`,
-    sentence: isRefused
-      ? `"${value}" is lost: ${uid} refused it, because it did not lead.`
-      : `"${value}" is lost: ${uid} stopped leading before it had a slot for it.`,
+    summary: `as ${uid} stopped leading`,
+    sentence: `"${value}" is lost: ${uid} stopped leading before it had a slot for it.`,
     detail: 'It is in no log. A client would now try another server.',
   };
 }
@@ -70,7 +76,7 @@ function describeProposed(submission: Submission, slot: Slot, facts: SlotFacts):
   const own = facts.decisions.find(({ value }) => value === submission.command);
   const other = facts.decisions.find(({ value }) => value !== submission.command);
   if (own !== undefined) return describeChosen(submission, own, other);
-  if (other !== undefined) return describeLost(submission, other, facts.hasAllRules);
+  if (other !== undefined) return describeLost(submission, other, facts);
   return describeUndecided(submission, slot, facts.holders);
 }
 
@@ -92,15 +98,15 @@ function describeChosen({ value, uid, reply }: Submission, own: Decision, rival?
 function describeLost(
   { value, uid, voters, reply }: Submission,
   winner: Decision,
-  hasAllRules: boolean,
+  { quorum, hasAllRules }: SlotFacts,
 ): Words {
   const { slot, id } = winner;
   const rival = formatCommand(winner.value);
   const soFar = hasAllRules ? '' : ' so far';
-  const votes =
-    voters.size === 0
-      ? 'No server had accepted it.'
-      : `Only ${formatList([...voters].sort())} had accepted it, and no quorum under one id.`;
+  const accepted = `${formatList([...voters].sort())} had accepted it`;
+  let votes = `${accepted}, but no quorum had done so under the same id.`;
+  if (voters.size < quorum) votes = `Only ${accepted}, which is less than a quorum.`;
+  if (voters.size === 0) votes = 'No server had accepted it.';
   const outlook = hasAllRules
     ? `So the leader with the id ${id} could use that slot.`
     : 'With a rule removed, this page cannot promise that it stays lost.';

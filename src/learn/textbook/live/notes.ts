@@ -49,6 +49,12 @@ export interface Campaign {
   readonly promises: Map<Uid, readonly Entry[]>;
 }
 
+/** Why a server cannot reach a quorum. Each peer that it lacks is in one of the lists. */
+export interface Outage {
+  readonly down: readonly Uid[];
+  readonly cutOff: readonly Uid[];
+}
+
 /** A sentence names this many slots, and counts any more. */
 const MAX_NAMED_SLOTS = 4;
 
@@ -69,6 +75,15 @@ function formatSlotList(slots: readonly Slot[]): string {
   return `${slots.length === 1 ? 'slot' : 'slots'} ${formatList(slots.map(String))}`;
 }
 
+function formatRemedy({ down, cutOff }: Outage): string {
+  const connections = cutOff.length === 1 ? 'connection' : 'connections';
+  const remedies = [
+    down.length > 0 && `restart ${formatList(down)}`,
+    cutOff.length > 0 && `heal its ${connections} to ${formatList(cutOff)}`,
+  ];
+  return `It needs more servers: ${remedies.filter(Boolean).join(', or ')}.`;
+}
+
 export const START: Note = {
   topic: 'steady',
   sentence: 'No server leads yet.',
@@ -85,20 +100,21 @@ export function steady(uid: Uid, id: ProposalId): Note {
   };
 }
 
-/** `hasChance` says that the candidate can reach a quorum. */
+/** `outage` is null if the candidate can reach a quorum. */
 export function campaign(
   uid: Uid,
   { proposalId, firstSlot }: Campaign,
-  { isForced, hasChance }: { readonly isForced: boolean; readonly hasChance: boolean },
+  { isForced, outage }: { readonly isForced: boolean; readonly outage: Outage | null },
 ): Note {
   const why = isForced ? 'its election timer is cut short' : 'its election timer has run out';
   return {
     topic: 'campaign',
     sentence: `${uid} asks for promises of the id ${formatId(proposalId)}: ${why}.`,
-    detail: hasChance
-      ? 'A promise is a vote that also reports the voter’s entries, here from slot ' +
-        `${firstSlot} on. So any server may lead, even one with gaps in its log.`
-      : `${uid} cannot reach a quorum, so it repeats its prepare until more servers answer.`,
+    detail:
+      outage === null
+        ? 'A promise is a vote that also reports the voter’s entries, here from slot ' +
+          `${firstSlot} on. So any server may lead, even one with gaps in its log.`
+        : `${uid} cannot reach a quorum, so it repeats its prepare. ${formatRemedy(outage)}`,
     uid,
   };
 }
@@ -208,17 +224,18 @@ export function gapClosed(uid: Uid, slot: Slot, command: Command, wasFree: boole
   };
 }
 
+/** In the past tense, as is `behind`: the leader’s entry may arrive while the note is shown. */
 export function leftover(uid: Uid, entry: Entry, leaderId: ProposalId, stepsDown: boolean): Note {
   const { slot, proposalId, proposalValue } = entry;
   return {
     topic: 'leftover',
     sentence:
-      `${uid} ${stepsDown ? 'steps down, and ' : ''}does not apply ` +
-      `${formatCommand(proposalValue)} in slot ${slot}: that entry has the id ` +
+      `${uid} ${stepsDown ? 'stepped down, and ' : ''}did not apply ` +
+      `${formatCommand(proposalValue)} in slot ${slot}: that entry had the id ` +
       `${formatId(proposalId)}, not ${formatId(leaderId)}.`,
     detail:
-      `${leaderId.uid}’s heartbeat says that slot ${slot} is chosen, but not with which ` +
-      `value. An entry of another leader may have lost, so ${uid} asks.`,
+      `${leaderId.uid}’s heartbeat said that slot ${slot} is chosen, but not with which ` +
+      `value. An entry of another leader may have lost, so ${uid} asked.`,
     uid,
     slot,
   };
@@ -227,8 +244,8 @@ export function leftover(uid: Uid, entry: Entry, leaderId: ProposalId, stepsDown
 export function behind(uid: Uid, slot: Slot, leader: Uid): Note {
   return {
     topic: 'behind',
-    sentence: `${uid} hears that slot ${slot} is chosen, but has no entry there.`,
-    detail: `It asks ${leader} to send the accepts again, from that slot on.`,
+    sentence: `${uid} heard that slot ${slot} is chosen, but had no entry there.`,
+    detail: `It asked ${leader} to send the accepts again, from that slot on.`,
     uid,
     slot,
   };
@@ -276,6 +293,20 @@ export function submitted(uid: Uid, value: string, slot: Slot | null, hasChance:
     ? 'It sends an accept to every server, and waits for a quorum.'
     : `${uid} cannot reach a quorum, so the command stays undecided for now.`;
   return action(`${uid} proposes "${value}" in slot ${slot}.`, detail, { uid, slot });
+}
+
+/** `hasLeader` says that the server can reach a leader. `outage` is null if it can reach a quorum. */
+export function refused(
+  uid: Uid,
+  value: string,
+  why: string,
+  { hasLeader, outage }: { readonly hasLeader: boolean; readonly outage: Outage | null },
+): Note {
+  let detail = `No server that ${uid} can reach leads yet. Wait for the election, and submit again.`;
+  if (outage !== null)
+    detail = `${uid} can reach no leader, and no quorum. ${formatRemedy(outage)}`;
+  if (hasLeader) detail = 'A client would now try another server.';
+  return action(`${uid} refuses "${value}": ${why}.`, detail, { uid });
 }
 
 /** `down` are the servers at the ends of these connections that do not run. */

@@ -1,5 +1,5 @@
 /** Follows each submitted command of a live run, from its server to its fate. */
-import type { Uid } from '../../../composable-paxos.ts';
+import { quorumOf, type Uid } from '../../../composable-paxos.ts';
 import type { Packet } from '../cluster.ts';
 import type { Ledger } from '../ledger.ts';
 import type { Command, LogServer } from '../textbook-log.ts';
@@ -86,7 +86,8 @@ export class Submissions {
     const { uids, checks, hasAllRules } = this.#run;
     const decisions = checks.ledger.decisions.filter(({ slot }) => slot === submission.slot);
     const holders = uids.filter((uid) => this.#holds(uid, submission));
-    return describeFate(submission, { decisions, holders, hasAllRules });
+    const quorum = quorumOf(uids.length);
+    return describeFate(submission, { decisions, holders, quorum, hasAllRules });
   }
 
   #holds(uid: Uid, { slot, command }: Submission): boolean {

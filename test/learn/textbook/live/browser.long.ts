@@ -128,6 +128,13 @@ suite('The live log in a browser', { skip }, () => {
     });
   }
 
+  test('has "Why?" just before Play in the tab order, however many commands there are', async (t) => {
+    const hash = `#live=v1/servers:3/0:elect:A${'/700:submit:A:fig'.repeat(3)}/at:700ms`;
+    const { page } = await openPlayground(t, { hash });
+    await page.press(key('live-play'), 'Shift+Tab');
+    assert.equal(await page.innerText(':focus'), 'Why? (all 3)');
+  });
+
   test('holds a message for the keyboard, and lets Tab go on when it has arrived', async (t) => {
     const { page } = await openPlayground(t, { hash: '#live', ...ANIMATED });
     await tabTo(page.locator(key('server C')));

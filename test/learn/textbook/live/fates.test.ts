@@ -24,19 +24,23 @@ test('a command at a leader that is cut off is undecided, then lost, and then re
   session.seek(6_000);
   assert.deepEqual(summariesOf(session), ['you1 lost slot 10 to "nut"', 'you2 chosen in slot 7']);
   assert.match(
+    session.run.commentary.submissions.fates[0]?.detail ?? '',
+    /^Only A had accepted it, which is less than a quorum/,
+  );
+  assert.match(
     sentencesOf(session),
-    /"you2" is chosen.*"you1" is lost.*not apply "you1".*replaces "you1"/s,
+    /"you2" is chosen.*"you1" is lost.*did not apply "you1".*replaces "you1"/s,
   );
 });
 
-test('a command that gets no slot is lost, if it is refused or its leader dies', async () => {
+test('a command that gets no slot is refused by a follower, and lost if its leader dies', async () => {
   const burst = '/300:submit:A:fig'.repeat(WINDOW);
   const session = await openRun(
     `0:client:off/300:isolate:A${burst}/300:submit:A:late/300:submit:B:tea/400:kill:A/at:300ms`,
   );
   assert.deepEqual(summariesOf(session).slice(WINDOW), [
     'late waiting at A',
-    'tea lost as B did not lead',
+    'tea refused as B did not lead',
   ]);
   session.seek(400);
   assert.equal(summariesOf(session)[WINDOW], 'late lost as A stopped leading');

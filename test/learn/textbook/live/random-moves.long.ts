@@ -30,6 +30,7 @@ const ALWAYS_REACHED = [
   'undecided',
   'chosen',
   'lost',
+  'refused',
 ];
 
 function pickAction(random: Random, run: LiveRun): Action {
@@ -97,9 +98,18 @@ function checkNote({ sentence, detail }: Note, run: LiveRun): void {
     assert.equal(run.server(uid).acceptor.entries[Number(slot)]?.proposalValue, NO_OP);
 }
 
+/** Asserts that what the note on the screen says about a log, in the present tense, still holds. */
+function checkShownNote(run: LiveRun): void {
+  const { sentence, uid, slot } = run.commentary.latest;
+  if (uid === undefined || slot === undefined) return;
+  const { acceptor, learner } = run.server(uid);
+  if (/does not apply/.test(sentence)) assert.ok(learner.commitIndex < slot, sentence);
+  if (/has no entry/.test(sentence)) assert.equal(acceptor.entries[slot], undefined, sentence);
+}
+
 /**
- * Asserts that each submitted command has the fate that the disks give it, and that a chosen or lost
- * command stays so. `ends` has those of the earlier checks.
+ * Asserts that each submitted command has the fate that the disks give it, and that a chosen, lost or
+ * refused command stays so. `ends` has those of the earlier checks.
  */
 function checkFates(run: LiveRun, ends: Map<string, string>): void {
   const { ledger } = run.checks;
@@ -112,7 +122,7 @@ function checkFates(run: LiveRun, ends: Map<string, string>): void {
     );
     assert.equal(state === 'chosen', isChosen, sentence);
     assert.equal(state, ends.get(value) ?? state, sentence);
-    if (state === 'chosen' || state === 'lost') ends.set(value, state);
+    if (['chosen', 'lost', 'refused'].includes(state)) ends.set(value, state);
     if (state !== 'undecided') continue;
     assert.deepEqual([ledger.valuesIn(slot), sentence.match(/\b[A-E]\b/g) ?? []], [[], holders]);
   }
@@ -152,6 +162,7 @@ test('random moves cause no false sentence or violation, each command’s fate i
         assert.doesNotMatch(note.topic, /misstep|violation|harm/, note.sentence);
         checkNote(note, session.run);
       }
+      checkShownNote(session.run);
       checkFates(session.run, ends);
       for (const { state } of session.run.commentary.submissions.fates) reached.add(state);
     };

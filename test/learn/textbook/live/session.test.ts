@@ -50,7 +50,11 @@ for (const [moves, expected] of [
   ['700:isolate:A/5500:kill:A/at:5500ms', /^A dies.*The others can go on/],
   ['700:kill:C/700:isolate:B/800:reconnect:B/at:800ms', /work again. But C is still down/],
   ['700:elect:B/at:700ms', /timer is cut short. A promise is a vote/],
-  ['700:kill:A/700:kill:B/at:6000ms', /timer has run out. C cannot reach a quorum/],
+  ['700:kill:A/700:kill:B/at:6000ms', /run out. C cannot reach a quorum.*: restart A and B\.$/],
+  ['700:kill:A/700:isolate:B/700:elect:C/at:700ms', /: restart A, or heal its connection to B\.$/],
+  ['700:submit:B:tea/at:700ms', /^B refuses.*try another server/],
+  ['700:isolate:A/700:submit:B:tea/at:700ms', /^B refuses.*Wait for the election/],
+  ['700:isolate:B/700:submit:B:tea/at:700ms', /^B refuses.*: heal its connections to A and C\.$/],
 ] as const) {
   test(`the note after ${moves} takes the cuts and the other servers into account`, async () => {
     const { sentence, detail } = (await openRun(moves)).run.commentary.latest;

@@ -125,7 +125,12 @@ function stageKeyView(): HTMLElement {
     h('span', h('i.key-accept'), 'accept'),
     h('span', h('i.key-dot'), 'heartbeat', h('span.if-wide', ' or repeat')),
     h('span', h('i.key-timer'), 'election timer'),
-    h('span.invitation', 'Click a server, a line or a message.'),
+    h(
+      'span.invitation',
+      'Press a line to cut it, a server',
+      h('span.if-wide', ' or a message'),
+      ' for a menu.',
+    ),
   );
 }
 

@@ -1,14 +1,13 @@
 /// <reference lib="dom" />
 /** The line that says what has become of each submitted command, the latest first. */
-import { colouredTextView } from '../../../playground/stage/coloured.ts';
-import { EMPTY_SCENE } from '../../../playground/stage/scene.ts';
 import { button } from '../../../playground/ui/controls.ts';
 import { openDialog } from '../../../playground/ui/dialogs.ts';
 import { h, replaceContentIfChanged } from '../../../playground/ui/dom.ts';
 import type { Fate } from '../fates.ts';
 import type { LiveRun } from '../live-run.ts';
+import { sentenceView } from './sentence-view.ts';
 
-const MARKS = { waiting: '…', undecided: '?', chosen: '✓', lost: '✗' };
+const MARKS = { waiting: '…', undecided: '?', chosen: '✓', lost: '✗', refused: '–' };
 const INVITATION = 'Submit a command, and see here what becomes of it.';
 
 export class FatesView {
@@ -19,7 +18,7 @@ export class FatesView {
   #drawn = { run: null as LiveRun | null, version: -1 };
 
   constructor() {
-    this.element = h('div.fates', this.#list, this.#explain);
+    this.element = h('div.fates', { 'aria-live': 'polite' }, this.#list, this.#explain);
   }
 
   update(run: LiveRun): void {
@@ -34,14 +33,14 @@ export class FatesView {
       () => (fates.length === 0 ? [h('li.quiet', INVITATION)] : fates.map(summaryView)),
       () => {
         this.#explain.hidden = fates.length === 0;
-        this.#explain.textContent = fates.length > 2 ? `All ${fates.length}` : 'Why?';
+        this.#explain.textContent = fates.length > 2 ? `Why? (all ${fates.length})` : 'Why?';
       },
     );
   }
 
   #openExplanations(): void {
     const items = this.#fates.map(({ sentence, detail }) => {
-      return h('p', h('b', colouredTextView(EMPTY_SCENE, sentence)), ' ', detail);
+      return h('p', h('b', sentenceView(sentence)), ' ', detail);
     });
     const props = { tabindex: 0, role: 'group', 'aria-label': 'commands, the latest first' };
     openDialog('What became of each command', h('div.explanations', props, ...items));
@@ -55,6 +54,6 @@ function summaryView({ value, state, summary }: Fate): HTMLElement {
     h('i', { 'aria-hidden': 'true' }, MARKS[state]),
     h('b', { translate: 'no' }, value),
     ` ${state} `,
-    colouredTextView(EMPTY_SCENE, summary),
+    sentenceView(summary),
   );
 }

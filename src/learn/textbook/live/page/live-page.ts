@@ -2,9 +2,7 @@
 /** The page of the live log: a running cluster of the textbook log, which the reader can disturb. */
 import type { Uid } from '../../../../composable-paxos.ts';
 import type { Place } from '../../../playground/share.ts';
-import { colouredTextView } from '../../../playground/stage/coloured.ts';
 import { prefersReducedMotion } from '../../../playground/stage/message-animator.ts';
-import { EMPTY_SCENE } from '../../../playground/stage/scene.ts';
 import { FrameLoop } from '../../../playground/time/frame-loop.ts';
 import { navigationDirection } from '../../../playground/ui/controls.ts';
 import { openShareDialog } from '../../../playground/ui/dialogs.ts';
@@ -30,6 +28,7 @@ import { LiveSession } from '../session.ts';
 import { ClusterView, type Tempo } from './cluster-view.ts';
 import { type Controlled, headerView, StepsBar } from './controls.ts';
 import { FatesView } from './fates-view.ts';
+import { sentenceView } from './sentence-view.ts';
 
 /** The page's `data-mode`. */
 export const LIVE_MODE = 'live';
@@ -132,9 +131,9 @@ export class LivePage implements Controlled {
     renderFrame(LIVE_MODE, () => {
       elementById('page').className = `live servers-${this.session.setup.serverCount}`;
       const steps = elementById('steps');
-      if (!steps.hasChildNodes()) replaceContent(steps, ...this.#steps.elements);
-      const prompt = elementById('prompt');
-      if (!prompt.hasChildNodes()) replaceContent(prompt, this.#fates.element);
+      // The fates are drawn below the stage, but `prompt` comes before it in the tab order.
+      if (!steps.hasChildNodes())
+        replaceContent(steps, this.#fates.element, ...this.#steps.elements);
       this.#updateBars();
       this.#cluster.render(this.#tempo);
     });
@@ -321,10 +320,8 @@ export class LivePage implements Controlled {
     if (alarm !== null) detail = isAlarm ? (rule?.effect ?? detail) : latest.sentence;
     const render = () => [
       rule !== null && h('p.removed-rule', h('b', 'Rule removed: '), rule.title),
-      h('p.sentence', { 'data-topic': topic }, colouredTextView(EMPTY_SCENE, sentence)),
-      this.#notice === ''
-        ? h('p.detail', colouredTextView(EMPTY_SCENE, detail))
-        : h('p.notice', this.#notice),
+      h('p.sentence', { 'data-topic': topic }, sentenceView(sentence)),
+      this.#notice === '' ? h('p.detail', sentenceView(detail)) : h('p.notice', this.#notice),
     ];
     const shown = [rule, sentence, detail, this.#notice];
     replaceContentIfChanged(text, shown, render, () => scrollTextTo(null));
