@@ -145,10 +145,12 @@ async function measureCatchUp(
   const value = randomBytes(7_500).toString('hex');
   let count = 0;
   const write = () => master.put(`key-${count++ % MISSED_WRITES}`, value);
-  return inTurn(`catching up with ${keptLinks} kept links`, settings, async () => {
+  return inTurn(`catching up with ${keptLinks} kept links`, settings, async (percent) => {
+    setLoss(0);
     await follower.process.kill();
     await measureClosedLoop(1, (sent) => sent < MISSED_WRITES, write);
     const goal = await master.openInstance();
+    setLoss(percent);
     await follower.process.start();
     const hasReached = async (wanted: number) =>
       (await follower.openInstance().catch(() => 0)) >= wanted;
