@@ -1,11 +1,12 @@
 /** Puts a cluster of the student's servers through a `RandomRun`. */
 import { compareProposalIds, type Uid } from '../../composable-paxos.ts';
 import { Random } from '../../simulator/world/random.ts';
+import { formatId } from '../../trace/text-providers.ts';
 import { RandomRun, type TestedKind } from '../textbook/random-run.ts';
 import { Stuck } from '../textbook/run-checks.ts';
 import type { RunPlan } from '../textbook/run-plan.ts';
 import { quote } from './clues.ts';
-import { fail, type MistakeName } from './mistakes.ts';
+import { type Evidence, fail, type MistakeName } from './mistakes.ts';
 import { ProgramReplica, TICK_MS } from './program-replica.ts';
 import type { Step, Testbed } from './testbed.ts';
 
@@ -63,7 +64,7 @@ function explainStuck(testbed: Testbed, plan: RunPlan, stuck: Stuck, recoverySte
     name: MistakeName,
     uid: Uid,
     fact: string,
-    evidence = testbed.recentMessages(uid),
+    evidence: Evidence = testbed.recentMessages(uid),
   ) => fail({ name, uid, slot, fact: `${late}, ${fact}.`, evidence });
 
   if (leader === undefined || prepares.some(({ step }) => step > since)) {
@@ -72,6 +73,14 @@ function explainStuck(testbed: Testbed, plan: RunPlan, stuck: Stuck, recoverySte
   }
   if ('laggard' in waiting) {
     const { laggard } = waiting;
+    const { promise, promisedId } = facts.of(laggard);
+    const { commit } = facts.of(leader);
+    const isAbove = compareProposalIds(promisedId, commit?.message.proposalId ?? null) > 0;
+    if (laggard !== leader && commit && promisedId && isAbove) {
+      const leads = `${leader} leads under ${formatId(commit.message.proposalId)}`;
+      const fact = `${leads}. ${laggard} has promised ${formatId(promisedId)} and lacks slot ${slot}, but does not campaign`;
+      return failAt('outdated-leader', laggard, fact, [promise, facts.of(laggard).commit]);
+    }
     const sentOf = (step: Step) =>
       'output' in step && step.uid === laggard ? step.output.send : [];
     const sent = testbed.steps.slice(since).flatMap(sentOf);

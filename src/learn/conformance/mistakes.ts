@@ -249,6 +249,13 @@ const LEADER = {
       'heartbeat of the leader.',
     section: TIME,
   },
+  'outdated-leader': {
+    title: 'A leader below your promise keeps your server from campaigning',
+    advice:
+      'You must refuse its accepts, so you cannot follow it. Restart your election timer only ' +
+      'for a prepare, an accept or a commit whose id is at least your promise.',
+    section: TIME,
+  },
   'not-adopted': {
     title: 'A reported value is replaced',
     advice: 'It may be chosen. Propose it again in its slot, and new commands after the last one.',
@@ -257,6 +264,13 @@ const LEADER = {
   'ignores-own-entries': {
     title: 'A new leader overlooks its own entries',
     advice: 'You are a part of your quorum, so your own entries count as reported.',
+    section: TAKEOVER,
+  },
+  'skips-held-slot': {
+    title: 'A takeover skips a slot in which the leader has an entry',
+    advice:
+      'An entry that you hold need not be chosen. Begin the takeover at your commit index + 1, ' +
+      'not after your last entry.',
     section: TAKEOVER,
   },
   'not-highest': {
@@ -310,6 +324,16 @@ const LEARNER = {
     title: 'A leader does not announce its commit index',
     advice: 'On a tick, send a commit to each other server, even if nothing is new.',
     section: TIME,
+  },
+  'ignores-commit': {
+    title: 'A follower does not apply an entry that a commit confirms',
+    advice: 'Apply the entries that have the commit’s id, up to and including slot commitIndex.',
+    section: COMMIT_INDEX,
+  },
+  'past-commit': {
+    title: 'A slot beyond the commit index is applied',
+    advice: 'A commit says nothing about the slots after commitIndex, even if it is your own.',
+    section: COMMIT_INDEX,
   },
   leftover: {
     title: 'A leftover is taken for the chosen value',

@@ -168,7 +168,23 @@ function toVerdict({ situation, testbed }: Run, mistake: Mistake, stderr = ''): 
   const { evidence, ...rest } = mistake;
   const { seed, uids, steps } = testbed;
   const clues = testbed.formatEvidence(evidence, mistake.slot);
-  return { ...rest, clues, situation: situation.title, seed, uids, steps, stderr };
+  const isCluster = 'plan' in situation && !isSlip(mistake.name);
+  const shown = isCluster ? trimSteps(steps, mistake.uid, clues) : steps;
+  return { ...rest, clues, situation: situation.title, seed, uids, steps: shown, stderr };
+}
+
+/**
+ * A stuck cluster is stopped at an arbitrary step. Ends its run at the last clue, or at the last
+ * turn in which the server at fault does more than count a tick.
+ */
+function trimSteps(steps: readonly Step[], uid: Uid, clues: readonly Clue[]): readonly Step[] {
+  const lastTurn = steps.findLastIndex((step) => {
+    if (!('input' in step) || step.uid !== uid) return false;
+    return (
+      step.input.type !== 'tick' || Object.values(step.output).some(({ length }) => length > 0)
+    );
+  });
+  return steps.slice(0, Math.max(lastTurn, ...clues.map(({ step }) => step ?? 0)) + 1);
 }
 
 /**

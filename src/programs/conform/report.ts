@@ -1,6 +1,7 @@
 /** Formats the results of `npm run conform`, as text for people and as JSON for marking. */
 import { join, relative, sep } from 'node:path';
 import chalk from 'chalk';
+import { DEFAULT_STATE_DIR } from '../../../config.ts';
 import { commandLine, rewriteCommandsForNpx, shellQuote } from '../../io/cli/invocation.ts';
 import { type Clue, MISTAKES } from '../../learn/conformance/mistakes.ts';
 import { RANDOM_RUN_COUNT } from '../../learn/conformance/stages/cluster.ts';
@@ -139,9 +140,9 @@ export function formatSuccess(
   return [
     `Passed all ${stages.length} stages. That is not a proof. The tester cannot see:`,
     ...BLIND_SPOTS.map((text) => `  - ${text}`),
-    'To try other faults:',
-    INDENT + repeatCommand(last, seed + RANDOM_RUN_COUNT, serverArgv),
-    'Now let your server lead two real ones. Give each command a terminal of its own:',
+    `Try other faults: ${repeatCommand(last, seed + RANDOM_RUN_COUNT, serverArgv)}`,
+    `Now lead two real servers. First stop all servers, and: rm -r ${DEFAULT_STATE_DIR}/textbook`,
+    'Use four terminals, and start A and B only when C asks for promises:',
     INDENT + conformCommand(['--serve', 'C'], serverArgv),
     ...[...'AB'].map((uid) => `${INDENT}node --import tsx ${shellQuote(logServer)} ${uid}`),
     INDENT + rewriteCommandsForNpx('node --import tsx client.ts C "put seat plum"'),

@@ -70,6 +70,9 @@ test('after the last stage, the tester prints the last commands of the chapter',
   const invocation = { serverArgv: ['python3', 'my_server.py'], directory: PROJECT };
   const lines = formatSuccess(STAGES, DEFAULT_SEED, invocation).map((line) => line.trim());
   assert.deepEqual(lines.slice(-shown.length), shown);
+  for (const step of ['rm -r state/textbook', 'A and B only when C']) {
+    assert.ok(readBookFile(CHAPTER).includes(step) && lines.join('\n').includes(step), step);
+  }
   assert.ok(STAGES.length + lines.length < 24, 'all of it fits on a screen');
 });
 

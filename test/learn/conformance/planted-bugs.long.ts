@@ -29,6 +29,11 @@ async function assertVerdict(program: CreateProgram, expected: Expected, stages 
   assert.ok(rows.length < 24, rows.join('\n'));
   assertFitsTerminal(rows.join('\n'));
 
+  const last = verdict.steps.at(-1);
+  const isCited = verdict.clues.some(({ step }) => step === verdict.steps.length - 1);
+  const isOwn = last !== undefined && 'uid' in last && last.uid === verdict.uid;
+  assert.ok(stage.number <= 10 || isCited || isOwn, 'the replay opens at an unrelated step');
+
   const recording = record('', verdict);
   const replay = new Replay(JSON.parse(JSON.stringify(recording)));
   replay.advanceTo(recording.moments.length - 1);
@@ -60,6 +65,7 @@ suite('When a cluster gets stuck, the tester names the part that fails in', () =
     ['waits for a real clock', 11, 'no-leader'],
     ['never replies', 11, 'no-reply'],
     ['ignores requests', 11, 'stuck-slot'],
+    ['ignores a commit below its promise, but restarts its timer', 12, 'outdated-leader'],
     ['never says that it is behind', 12, 'no-catch-up'],
     ['forgets the slots before its takeover', 12, 'ignores-behind'],
   ] as const;

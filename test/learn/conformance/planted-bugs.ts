@@ -23,6 +23,7 @@ const SAVE_ENTRY = /this\.output\.save\[.*/;
 const IS_HIGHER = 'compare(entry.proposalId, other.proposalId) > 0';
 const IS_CONFIRMED = 'compare(entry.proposalId, proposalId) === 0';
 const IS_RETRY = ' || id in this.results) return;';
+const REFUSE = 'return this.refuse(from, proposalId);';
 const PROPOSE = 'this.propose(this.nextSlot++, command);';
 
 export const PLANTED_BUGS: Readonly<Record<string, readonly [...Expected, ...Edit[]]>> = {
@@ -188,6 +189,24 @@ export const PLANTED_BUGS: Readonly<Record<string, readonly [...Expected, ...Edi
     ['this.ticksLeft <= 0', '$& || this.isLeading'],
     ['this.promises = new Map();', '$& this.isLeading = false;'],
   ],
+  'announces the last slot that it has proposed': [
+    5,
+    'commit-too-high',
+    ['commitIndex: this.commitIndex }', 'commitIndex: this.nextSlot - 1 }'],
+  ],
+  'learns one slot more than its own commit covers': [
+    5,
+    'past-commit',
+    ['slot <= commitIndex;', 'slot <= commitIndex + 1;'],
+  ],
+  'begins its takeover after its last entry': [
+    6,
+    'skips-held-slot',
+    [
+      /(?<=best\.keys\(\)\) \+ 1;\s+for \(let slot = )this\.commitIndex/,
+      'Math.max(0, ...this.entries.keys())',
+    ],
+  ],
   'does not finish reported slots': [6, 'unfinished-slot', [/this\.propose\(slot, best.*/, '']],
   'overlooks its own entries': [
     6,
@@ -221,6 +240,15 @@ export const PLANTED_BUGS: Readonly<Record<string, readonly [...Expected, ...Edi
       'slot, proposalId: this.promises.get("B")?.[0]?.proposalId ?? this.id,',
     ],
   ],
+  'leaves gaps, and applies each slot when it is chosen': [
+    7,
+    'unfilled-gap',
+    ['this.propose(slot, best', 'if (best.has(slot)) $&'],
+    [
+      /while \(this\.chosen\.has.*/,
+      'this.apply(slot); while (this.chosen.has(this.commitIndex + 1)) this.commitIndex++;',
+    ],
+  ],
   'misspells the no-op': [7, 'invented', ["?? 'no-op'", "?? 'noop'"]],
   'prefers a command to a no-op': [
     7,
@@ -235,8 +263,23 @@ export const PLANTED_BUGS: Readonly<Record<string, readonly [...Expected, ...Edi
   'sends no heartbeat': [8, 'no-heartbeat', [/this\.broadcast\(\{ type: 'commit'.*/, '']],
   'learns one slot more than a commit covers': [
     8,
-    'not-chosen',
+    'past-commit',
     ['slot <= commitIndex;', 'slot <= commitIndex + (from === this.uid ? 0 : 1);'],
+  ],
+  'learns one slot less than a commit covers': [
+    8,
+    'ignores-commit',
+    ['slot <= commitIndex;', 'slot < commitIndex;'],
+  ],
+  'ignores a commit below its promise, but restarts its timer': [
+    8,
+    'outdated-leader',
+    [REFUSE, "return type === 'commit' ? this.resetTimer() : this.refuse(from, proposalId);"],
+  ],
+  'answers a commit below its promise only with a behind, and restarts its timer': [
+    8,
+    'outdated-leader',
+    [REFUSE, "{ this.resetTimer(); return type === 'commit' && this.onCommit(from, message); }"],
   ],
   'ignores heartbeats for its timer': [
     8,
@@ -311,8 +354,8 @@ export const PLANTED_BUGS: Readonly<Record<string, readonly [...Expected, ...Edi
     [PROPOSE, 'this.proposed.add(id); $&'],
   ],
   'never sends a nack, and lets a former leader restart its timer': [
-    11,
-    'stuck-slot',
+    8,
+    'outdated-leader',
     ['this.refuse(from, proposalId)', 'this.resetTimer()'],
   ],
   'takes every server for C': [11, 'foreign-id', ['uid: this.uid }', "uid: 'C' }"]],

@@ -27,7 +27,7 @@ suite('The replay of a failure in a browser', { skip }, () => {
     };
     assert.match(await page.innerText('.mistake[data-reached] h2'), /^A leftover/);
     assert.deepEqual(await firstSlot(), ['pear', 'pear', 'plum', 'pear']);
-    assert.match(await page.innerText('[data-kind=conflict]'), /plum/);
+    assert.match(await page.innerText('[data-kind=conflict]'), /plum\s+2\.A/);
     assert.ok((await page.innerText('.raw')).includes(MARKUP));
     assert.deepEqual(await findAccessibilityViolations(page), []);
 

@@ -14,6 +14,9 @@ export const STYLES: Readonly<Record<string, readonly Edit[]>> = {
     [/this\.send\(to, \{ type: 'nack'.*/, ''],
     [/if \(type === 'nack'\).*/, ''],
   ],
+  'restarts its timer for a leader below its promise, but sends it a nack': [
+    ['const isStale', "if (type === 'commit') this.resetTimer(); $&"],
+  ],
   'sends nothing to itself': [SILENT],
   'has a window of 1': [
     ['if (proposalValue === undefined', '$& || slot > this.commitIndex + 1'],

@@ -136,10 +136,10 @@ export class Replay {
     const value = applied ?? entry?.proposalValue;
     if (value === undefined) return BLANK;
     const values = [clientValue(value)];
-    if (applied !== undefined && applied !== facts.chosenIn(slot)) {
-      return { kind: 'conflict', values, note: '★' };
-    }
     const cell = { ...entryCell(entry, applied !== undefined), values };
+    if (applied !== undefined && applied !== facts.chosenIn(slot)) {
+      return { kind: 'conflict', values, note: entry?.proposalValue === applied ? cell.note : '★' };
+    }
     if (applied !== undefined) return { ...cell, marks: ['learned'] };
     if (isProposal) return { ...cell, note: `${cell.note} ?`, marks: ['proposed'] };
     return { ...cell, marks: value === NO_OP ? ['no-op'] : [] };

@@ -13,7 +13,7 @@ import { quote, restartClue } from '../clues.ts';
 import { entryOf } from '../lines.ts';
 import { fail, type Seen } from '../mistakes.ts';
 import type { ClientRules } from './clients.ts';
-import type { Campaign, Facts, SeenEntry } from './facts.ts';
+import type { Campaign, Facts, SeenEntry, ServerFacts } from './facts.ts';
 
 export function checkPrepare(facts: Facts, seen: Seen<Prepare>): void {
   const { uid, message } = seen;
@@ -59,7 +59,13 @@ export function checkProposal(facts: Facts, clients: ClientRules, seen: Seen, en
     const promisers = formatList([...campaign.promises.keys(), 'itself']);
     const fact = `${proposes}, with promises only from ${promisers}. A quorum is ${facts.quorum}.`;
     const evidence = [campaign.prepare, ...campaign.promises.values(), seen];
-    fail({ name: 'no-quorum', uid, slot, fact, evidence });
+    const old = findOldPromises(server, campaign);
+    if (campaign.promises.size + old.length + 1 < facts.quorum) {
+      fail({ name: 'no-quorum', uid, slot, fact, evidence });
+    }
+    const rest = `${formatList(old.map(({ peer }) => peer))} promised only an earlier id.`;
+    const name = 'counts-old-answer';
+    fail({ name, uid, slot, fact: `${fact} ${rest}`, evidence: [...old, ...evidence] });
   }
   if (earlier !== undefined) {
     const fact = `${proposes}, where ${formatId(proposalId)} has ${quote(earlier.proposalValue)}.`;
@@ -75,6 +81,14 @@ export function checkProposal(facts: Facts, clients: ClientRules, seen: Seen, en
   if (campaign.promises.size < facts.quorum) server.notePromise(campaign.prepare);
   server.noteOffer(entry);
   facts.proposals.set(slot, [...(facts.proposals.get(slot) ?? []), { ...entryOf(entry), seen }]);
+}
+
+/** Returns the last promise since the server's start of each peer that `campaign` still lacks. */
+function findOldPromises(server: ServerFacts, campaign: Campaign): Seen<LogPromise>[] {
+  const latest = new Map([...server.campaigns.values()].flatMap(({ promises }) => [...promises]));
+  return [...latest.values()].filter(({ peer, step }) => {
+    return step > server.start.step && !campaign.promises.has(peer);
+  });
 }
 
 /**

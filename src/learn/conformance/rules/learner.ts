@@ -34,6 +34,12 @@ export function checkApplied(facts: Facts, application: Application, cause: Seen
       : facts.evidenceFor(slot);
     const evidence = [...votes, cause, clue];
     const fact = `${applies}, where ${truth}.`;
+    const isPastCommit = cause?.message.type === 'commit' && slot > cause.message.commitIndex;
+    if (isPastCommit) {
+      // A commit to the server itself is shown as it was sent.
+      const sent = cause.peer === uid ? server.commit : null;
+      fail({ name: 'past-commit', uid, slot, fact, evidence: [...evidence, sent] });
+    }
     fail({ name: isLeftover ? 'leftover' : 'not-chosen', uid, slot, fact, evidence });
   }
 

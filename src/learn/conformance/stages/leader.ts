@@ -101,7 +101,7 @@ export const STABLE_LEADER = [
     await script.elect('ABDE');
     script.loseAccepts([PLUM], 'A');
     await script.submit(PLUM);
-    script.suspect('counts-twice', 'not-chosen', 'commit-too-high');
+    script.suspect('counts-twice', 'not-chosen');
     await repeatAll(script, 'accepted');
     await script.tick(A_FEW_TICKS);
   }),
@@ -136,6 +136,15 @@ export const TAKEOVERS = [
     await script.elect('B');
     await awaitProposals(script, 'unfinished-slot', 1, 2);
     await script.submit(FIG);
+  }),
+  // B reports the value too, so a server that only overlooks its own entries passes this one.
+  withThree('B and C hold one value under different ids, and C takes over', async (script) => {
+    await script.campaign('2.A', 'BC');
+    await script.propose('2.A', 1, PLUM, 'C');
+    await script.campaign('3.B', 'C');
+    await script.propose('3.B', 1, PLUM, 'B');
+    await script.elect('B');
+    await awaitProposals(script, 'skips-held-slot', 1);
   }),
   withThree('Only A and C have voted in slot 1, and C takes over with B', async (script) => {
     await script.campaign('2.A', 'BC');
@@ -199,9 +208,13 @@ export const GAPS = [
     await script.propose('2.A', 1, PLUM, 'A');
     await script.propose('2.A', 2, PEAR, 'AB');
     await script.propose('2.A', 5, FIG, 'AB');
-    await script.elect('B');
-    await awaitProposals(script, 'unfilled-gap', 1, 3, 4);
+    // Nothing is chosen yet, so a missing no-op shows before a slot can be applied past its gap.
+    await script.elect('B', 'accept');
+    await awaitProposals(script, 'unfilled-gap', 1);
+    script.connect('B');
+    await awaitProposals(script, 'unfilled-gap', 3, 4);
     await awaitProposals(script, 'unfinished-slot', 2, 5);
+    await script.awaitApplied(FIG);
     await script.submit(LIME);
     await script.awaitApplied(LIME);
   }),

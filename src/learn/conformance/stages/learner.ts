@@ -58,7 +58,7 @@ export const COMMIT_INDEX = [
     await script.commit('2.A', 0);
     await script.propose('2.A', 1, PLUM, 'AB');
     await script.follow('2.A', 1);
-    await script.awaitApplied(PLUM);
+    await script.awaitApplied(PLUM, 'ignores-commit');
     await script.commit('2.A', 0); // a late one
     await expectNoCampaign(script, 'the leader A sends a heartbeat before every tick');
   }),
@@ -82,11 +82,24 @@ export const COMMIT_INDEX = [
     script.suspect('id-order', 'leftover');
     return replaceLeftover(script, '2.B', '3.B');
   }),
+  withThree('C has promised B, which dies, and A still sends its heartbeats', async (script) => {
+    await script.campaign('2.A', 'B');
+    await script.propose('2.A', 1, PLUM, 'AB');
+    await script.campaign('3.B', 'C');
+    const count = script.sent.length;
+    await script.follow('2.A', 1);
+    // A nack would do too: it makes A step down.
+    const isUnstuck = () =>
+      script.student.maxApplied > 0 ||
+      script.sent.slice(count).some(({ message }) => ['prepare', 'nack'].includes(message.type));
+    const fact = 'hears only a leader below its promise, but sends no prepare and no nack';
+    await script.until(isUnstuck, 'outdated-leader', fact);
+  }),
   withThree('A leads, and C restarts', async (script) => {
     await script.campaign('2.A', 'BC');
     await script.propose('2.A', 1, PLUM, 'ABC');
     await script.follow('2.A', 1);
-    await script.awaitApplied(PLUM);
+    await script.awaitApplied(PLUM, 'ignores-commit');
     await script.restart();
     const id = script.nextId('A');
     await script.campaign(id, 'B');
@@ -100,7 +113,7 @@ export const COMMIT_INDEX = [
     await script.propose('2.A', 1, PLUM, 'AC');
     await script.propose('2.A', 2, PEAR, 'AC');
     await script.follow('2.A', 2);
-    await script.awaitApplied(PEAR);
+    await script.awaitApplied(PEAR, 'ignores-commit');
     await script.elect('B');
     const findMissing = () => {
       const proposalId = script.latestCampaign?.prepare.message.proposalId ?? null;
@@ -174,7 +187,6 @@ export const STEP_DOWN = [
     const { prepare } = await firstCampaign(script);
     await script.campaign(script.nextId('B'), 'C');
     await script.awaitCampaign();
-    script.suspect('counts-old-answer', 'no-quorum');
     await script.deliver({ from: STUDENT, to: 'A', message: prepare.message });
     await script.request(PLUM);
     await script.tick(A_FEW_TICKS);
@@ -184,7 +196,6 @@ export const STEP_DOWN = [
     const id = await takeOver(script, 'B', 'DE', slot);
     await script.propose(id, slot, PEAR, 'D');
     await script.campaign(id, 'C');
-    script.suspect('counts-old-answer', 'no-quorum');
     await script.elect('DE', 'accept');
     script.arrives = ({ to, message }) => to === 'D' || (to === 'E' && message.type !== 'accept');
     script.suspect('counts-old-answer', 'not-chosen', 'commit-too-high');
