@@ -353,7 +353,7 @@ function estimateSeconds(settings: Settings): number {
       'long run': 30,
       leaderless: 140,
       textbook: 40,
-      loss: 600,
+      loss: 900,
     }[only];
   if (turns !== null) return turns.hasJournals ? 20 : 10;
   if (catchUp !== null) return 30 + 3 * (delayMs ?? 0);
