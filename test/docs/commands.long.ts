@@ -38,6 +38,7 @@ const NOT_RUN: Readonly<Record<string, string>> = {
   'npm run bench -- --textbook': 'it is a benchmark, and needs an idle machine',
   'npm run bench -- --leaderless': 'it is a benchmark, and needs an idle machine',
   'npm run bench -- --store --against etcd': 'it needs etcd',
+  'npm run bench -- --loss --against etcd': 'it needs etcd',
   'npm run explore -- --leaderless': 'it takes minutes; epaxos/explorer.test.ts does less',
   'npm run explore -- --deviations 2 --master': 'it takes minutes; deviations.long.ts does less',
   'node inspect src/programs/story/story.ts test/stories/02-duel.txt':
