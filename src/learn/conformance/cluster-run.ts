@@ -78,7 +78,8 @@ function explainStuck(testbed: Testbed, plan: RunPlan, stuck: Stuck, recoverySte
     const isAbove = compareProposalIds(promisedId, commit?.message.proposalId ?? null) > 0;
     if (laggard !== leader && commit && promisedId && isAbove) {
       const leads = `${leader} leads under ${formatId(commit.message.proposalId)}`;
-      const fact = `${leads}. ${laggard} has promised ${formatId(promisedId)} and lacks slot ${slot}, but does not campaign`;
+      const promised = `${laggard} has promised ${formatId(promisedId)}`;
+      const fact = `${leads}. ${promised} and lacks slot ${slot}, but does not campaign`;
       return failAt('outdated-leader', laggard, fact, [promise, facts.of(laggard).commit]);
     }
     const sentOf = (step: Step) =>

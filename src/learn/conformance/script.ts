@@ -277,7 +277,9 @@ export class Script {
     if (!isValid || (type !== 'prepare' && type !== 'accept')) return packets;
     const isYes = (answer: Packet) => answer.to === from && answer.message.type === ANSWERS[type];
     if (this.sent.slice(sentCount).some(isYes)) return packets;
-    const fact = `${STUDENT} sends ${from} no ${ANSWERS[type]}, although it has seen no id above ${formatId(proposalId)}.`;
+    const fact =
+      `${STUDENT} sends ${from} no ${ANSWERS[type]}, ` +
+      `although it has seen no id above ${formatId(proposalId)}.`;
     this.fail('no-answer', fact, [promise, ...this.#testbed.messagesIn(step, STUDENT)]);
   }
 

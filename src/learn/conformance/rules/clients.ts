@@ -76,7 +76,8 @@ export class ClientRules {
       const seenCount = executed.filter(({ slot }) => slot <= chosenBefore).length;
       if (values.includes(result, seenCount)) return;
       if (own === undefined) {
-        const fact = `${replies}, but the value was ${quote(values[seenCount] ?? '')} when that request came.`;
+        const expected = quote(values[seenCount] ?? '');
+        const fact = `${replies}, but the value was ${expected} when that request came.`;
         const name = values.includes(result) ? 'stale-read' : 'wrong-result';
         fail({ name, uid, fact, evidence: [...evidenceUpTo(chosenBefore), request.clue] });
       }

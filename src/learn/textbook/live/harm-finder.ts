@@ -85,8 +85,10 @@ export class HarmFinder {
     const [one, other] = witnesses.map(({ command }) => formatCommand(command));
     const sentence =
       about === 'slot'
-        ? `The servers ${disagree} about slot ${slot}: ${first} ${has} learned ${one}, and ${second} ${other}.`
-        : `The servers ${disagree} about the order: ${first} ${has} applied ${one} before ${other}, and ${second} ${has} not.`;
+        ? `The servers ${disagree} about slot ${slot}: ` +
+          `${first} ${has} learned ${one}, and ${second} ${other}.`
+        : `The servers ${disagree} about the order: ` +
+          `${first} ${has} applied ${one} before ${other}, and ${second} ${has} not.`;
     const detail = 'Their state machines differ from now on, and so do their answers to clients.';
     return { topic: 'harm', sentence, detail, uid: witnesses[1].server.uid, slot };
   }
