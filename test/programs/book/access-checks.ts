@@ -21,10 +21,13 @@ function findElements(page: Page, selector: string, condition: string): Promise<
     .filter((e) => ${condition}).map(({ outerHTML }) => outerHTML.slice(0, 100))`);
 }
 
-/** Returns the size of the smallest label of each visible diagram, as it is drawn. */
+/**
+ * Returns the size of the smallest label of each visible diagram, as it is drawn. The picture that
+ * stands in for a frame while it loads is no diagram to read.
+ */
 async function measureLabels(page: Page): Promise<{ src: string; px: number }[]> {
   const images: { src: string; clientWidth: number }[] = await page.evaluate(`
-    [...document.querySelectorAll('article img[src$=".svg"]')]
+    [...document.querySelectorAll('article img[src$=".svg"]:not(.fallback *)')]
       .filter((image) => image.checkVisibility())
       .map(({ src, clientWidth }) => ({ src, clientWidth }))`);
   return images.map(({ src, clientWidth }) => {
