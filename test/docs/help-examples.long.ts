@@ -106,7 +106,7 @@ const SETUP_STEPS: readonly (readonly [example: RegExp, steps: readonly string[]
     [
       ...BACKUPS,
       'npm run --silent rescue -- state --export > keys.txt',
-      ...['A2', 'B2'].map((uid) => server(`${uid} --store --cluster new.json`)),
+      ...['A2', 'B2', 'C2'].map((uid) => server(`${uid} --store --cluster new.json`)),
     ],
   ],
   [/values\.txt/, [...cluster(), 'echo hello > values.txt']],
