@@ -13,7 +13,8 @@ import { bundlePath, transpile } from './tools/transpile.ts';
 import { isWeekly } from './tools/weekly.ts';
 
 /** These take longest. They start first, so that no core is idle while the last of them ends. */
-const FIRST = /\/(?:site|simulation|injected-bugs|own-change|commands|vouching|kills|chaos)\.long/;
+const FIRST =
+  /\/(?:site|simulation|injected-bugs|own-change|commands|vouching|kills|chaos|styles)\.long/;
 
 const SHARED_PROCESSES = 8;
 
