@@ -165,6 +165,7 @@ export class CauseFinder {
     // Overriding methods pass the reason on. The method that returned it first has produced it.
     const first = returns.find((one) => {
       if (one.reason !== source.why) return false;
+      if (isReportingHelper(this.#outline.locate(one.stack()[0] ?? 0).name)) return false;
       // The simulator decodes each message that is sent, and so sees the reason of a refusal again.
       const isDecoded = one.stack().some((at) => this.#outline.fileAt(at) === 'src/datagrams.ts');
       return event.event === 'reject' || !isDecoded;
