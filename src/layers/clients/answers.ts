@@ -187,7 +187,8 @@ export function ClientAnswers<TBase extends Constructor<Queue>>(Base: TBase) {
       const refusal = this.reasonToRefuse() ?? this.#requests.refusalIfTooManyReaders();
       if (refusal !== null) return this.refuseClient(client, requestId, refusal);
       const newLink = this.#requests.addReader(requestId, client, () => this.newLinkId());
-      if (newLink !== null) this.enqueue(newLink);
+      if (newLink === null) return; // the read shares a link that is already queued
+      this.enqueue(newLink);
     }
 
     /** Stops sharing a read link once it is proposed, because it may then be chosen at any time. */
