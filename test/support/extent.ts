@@ -18,7 +18,7 @@ export function quickSample<T>(cases: Iterable<T>, step: number): T[] {
 
 /** Returns a function that declares tests like `test`, but skips them for this reason. */
 export function skippingTest(reason: string): typeof test {
-  return ((name: string) => test(name, { skip: reason })) as typeof test;
+  return ((name: string) => test(name, { skip: reason }, () => {})) as typeof test;
 }
 
 /** Declares a test that a sample skips, because it is slow and has no smaller form. */
