@@ -336,7 +336,8 @@ export const PLANTED_BUGS: Readonly<Record<string, readonly [...Expected, ...Edi
     'late-duplicate',
     [
       'this.results[id] =',
-      "for (const old in this.results) if (old.split('-')[0] === id.split('-')[0]) delete this.results[old]; $&",
+      "for (const old in this.results) if (old.split('-')[0] === id.split('-')[0]) delete " +
+        'this.results[old]; $&',
     ],
   ],
   'reads from its memory': [
@@ -344,7 +345,8 @@ export const PLANTED_BUGS: Readonly<Record<string, readonly [...Expected, ...Edi
     'stale-read',
     [
       PROPOSE,
-      "const [, operation, key] = command.split(' '); if (operation === 'get') this.output.replies.push({ id, result: this.data[key] ?? '' }); else $&",
+      "const [, operation, key] = command.split(' '); if (operation === 'get') " +
+        "this.output.replies.push({ id, result: this.data[key] ?? '' }); else $&",
     ],
   ],
   'never proposes a command twice, even if it has lost': [

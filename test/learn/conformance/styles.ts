@@ -31,7 +31,8 @@ export const STYLES: Readonly<Record<string, readonly Edit[]>> = {
     ['for (const to of receivers)', '$& if (to !== this.uid)'],
     [
       'const voters =',
-      'if (from !== this.uid && slot > this.commitIndex) this.onAccept(this.uid, { slot, proposalId: this.id, proposalValue: this.values.get(slot) }); $&',
+      'if (from !== this.uid && slot > this.commitIndex) this.onAccept(this.uid, { slot, ' +
+        'proposalId: this.id, proposalValue: this.values.get(slot) }); $&',
     ],
   ],
   'is as slow as the chapter allows': [
@@ -67,7 +68,9 @@ export const STYLES: Readonly<Record<string, readonly Edit[]>> = {
     ['this.results[id] = ', 'this.output.applied.push({ slot, command }); $&'],
     [
       'return this.output;',
-      'const { data, results, commitIndex } = this; if (this.output.applied.length > 0) this.output.save.machine = { data, results, commitIndex, chosen: [...this.chosen] }; $&',
+      'const { data, results, commitIndex } = this; if (this.output.applied.length > 0) ' +
+        'this.output.save.machine = { data, results, commitIndex, chosen: [...this.chosen] };' +
+        ' $&',
     ],
   ],
   'tells every server its votes, reports every entry, and waits for a tick to take over': [
@@ -77,7 +80,10 @@ export const STYLES: Readonly<Record<string, readonly Edit[]>> = {
     ],
     [
       "if (type === 'accepted' && isMine) this.onAccepted(from, message);",
-      "if (type === 'accepted') { const key = JSON.stringify([message.slot, proposalId]); const voters = ((this.tally ??= {})[key] ??= new Set()).add(from); if (voters.size >= this.quorum && (!this.id || compare(proposalId, this.id) <= 0)) this.learn(message.slot, message.proposalValue); }",
+      "if (type === 'accepted') { const key = JSON.stringify([message.slot, proposalId]); " +
+        'const voters = ((this.tally ??= {})[key] ??= new Set()).add(from); if (voters.size ' +
+        '>= this.quorum && (!this.id || compare(proposalId, this.id) <= 0)) ' +
+        'this.learn(message.slot, message.proposalValue); }',
     ],
     ['slot >= firstSlot', 'true'],
     ['if (this.promises.size >= this.quorum) this.takeOver();', ''],
@@ -90,18 +96,22 @@ export const STYLES: Readonly<Record<string, readonly Edit[]>> = {
     SILENT,
     [
       '  heartbeat() {',
-      "$& if (this.tickCount % 2 && this.nextSlot === this.commitIndex + 1) this.propose(this.nextSlot++, 'no-op');",
+      '$& if (this.tickCount % 2 && this.nextSlot === this.commitIndex + 1) ' +
+        "this.propose(this.nextSlot++, 'no-op');",
     ],
     ['this.output.applied.push', "if (command !== 'no-op') $&"],
   ],
   'answers a read once a no-op after it is chosen': [
     [
       PROPOSE,
-      "const [, operation, key] = command.split(' '); if (operation !== 'get') return $& (this.reads ??= []).push({ id, key, slot: this.nextSlot }); this.propose(this.nextSlot++, 'no-op');",
+      "const [, operation, key] = command.split(' '); if (operation !== 'get') return $& " +
+        '(this.reads ??= []).push({ id, key, slot: this.nextSlot }); ' +
+        "this.propose(this.nextSlot++, 'no-op');",
     ],
     [
       'this.output.applied.push({ slot, command });',
-      "$& for (const read of this.reads ?? []) if (read.slot === slot) this.output.replies.push({ id: read.id, result: this.data[read.key] ?? '' });",
+      '$& for (const read of this.reads ?? []) if (read.slot === slot) ' +
+        "this.output.replies.push({ id: read.id, result: this.data[read.key] ?? '' });",
     ],
     ['this.isLeading = false;', '$& this.reads = [];'],
   ],
